@@ -1,7 +1,7 @@
 //! Message brokers: runs against one that is correct, or has a bug.
 
 use crate::installed::installed;
-use crate::support::{Place, check, repository};
+use crate::support::{Place, check, has_namespaces, repository};
 
 /// Runs a workload of the toy broker on a correct server under faults, and on one with a bug.
 fn run_workload(workload: &str, mistake: &str, words: &str) {
@@ -40,4 +40,37 @@ fn drain_that_was_too_short_names_the_limit() {
     let short = ["--set", "expect={redelivers_within: 2s, drains_within: 2100ms}"];
     let words = ["the drain timed out after 2100ms, before k0", "`drains_within` in `expect`"];
     check(&place, &[&run[..], &publishes, &short].concat(), 3, &words);
+}
+
+const JOB_STORE: &str = r#"
+with: { worker: naive }
+node: { program: python3, arguments: ["{{ here }}/store.py"] }
+ready: { tcp: { port: 8000 } }
+leader: none
+clients:
+  broker: { stdio: { program: python3, arguments: ["{{ here }}/worker.py", "{{ with.worker }}"] } }
+"#;
+const LOST_FETCHES: &str = "
+system: { file: system.yaml, nodes: 1 }
+clients: { count: 4, rate: 20/s, timeout: 10s }
+workload: { kind: broker, keys: 1, mix: { publish: 2, receive: 1 } }
+duration: 4s
+faults: [{ at: 2s, for: 2s, all_of: [responses: { request: '^POST /fetch' }] }]
+expect: { redelivers_within: 4s }
+";
+
+#[test]
+fn job_that_a_live_worker_has_fetched_and_never_seen_is_stuck() {
+    if !(installed("python3") && has_namespaces()) {
+        return;
+    }
+    let place = Place::new();
+    place.file("store.py", include_str!("../programs/job_store.py"));
+    place.file("worker.py", include_str!("../programs/job_worker.py"));
+    place.file("system.yaml", JOB_STORE);
+    place.file("fetches.yaml", LOST_FETCHES);
+    let run = ["run", "fetches.yaml", "--seed", "1"];
+    check(&place, &run, 1, &["FAIL  delivery", "was stuck with a live consumer"]);
+    let careful = ["--set", "system.with.worker=careful"];
+    check(&place, &[&run[..], &careful].concat(), 0, &["PASS"]);
 }

@@ -39,6 +39,7 @@ mod renames;
 mod resources;
 mod responses;
 mod restart_policy;
+mod rests;
 mod roles;
 #[path = "../scheduler/mod.rs"]
 mod scheduler;

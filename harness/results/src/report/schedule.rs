@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use faultline_base::console::Screen;
-use faultline_spec::plan::{Condition, PlannedFault, Schedule, Step};
-use faultline_spec::workload::{Lasts, Trigger, duration_words};
+use faultline_spec::plan::{Condition, Schedule, Step};
+use faultline_spec::workload::{Lasts, REST, Trigger, duration_words};
 use faultline_spec::yaml::in_line;
 use serde_json::{Value, json};
 
@@ -102,12 +102,14 @@ fn add_round(rows: &mut Vec<PlannedRow>, mut begin: Begin, round: &[Step]) {
             Lasts::Ever => "to the end".into(),
             Lasts::UntilHealed => "until healed".into(),
         };
-        rows.extend(step.faults.iter().map(|PlannedFault { id, fault, .. }| PlannedRow {
-            id: id.clone(),
+        let faults = step.faults.iter().map(|planned| (planned.id.clone(), json!(planned.fault)));
+        let rest = step.is_rest.then(|| ("-".to_string(), json!({ REST: "clients" })));
+        rows.extend(faults.chain(rest).map(|(id, fault)| PlannedRow {
+            id,
             at: begin.at.map(|at| at + offset),
             begins: begin.words(offset),
             lasts: format!("{lasts}{until}"),
-            fault: json!(fault),
+            fault,
         }));
         offset += step.next.unwrap_or_else(|| step.lasts.duration());
     }

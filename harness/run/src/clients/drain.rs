@@ -3,13 +3,18 @@
 //! A message that a consumer did not acknowledge is redelivered after a while. So a queue is
 //! drained when it was found empty, and found empty again after that while, and nothing came in
 //! between.
+//!
+//! The drain has new clients, because a broker may keep a forgotten message for as long as its
+//! consumer lives. That would also free a message that a consumer has fetched and never passed on,
+//! so the old consumers stay until every message has been delivered once.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use checker::history::EventType;
-use faultline_base::recorder::{Deadline, SlowTime};
+use checker::nemesis::{FaultLine, Note};
+use faultline_base::recorder::{Deadline, Line, SlowTime};
 use faultline_spec::plan::Operation;
 use faultline_spec::workload::{Routing, Workload};
 use faultline_systems::Outcome;
@@ -47,7 +52,91 @@ struct Queue {
     is_drained: bool,
 }
 
+/// Where a client asks for elements.
+struct Source {
+    /// The place of the queue in the drain.
+    queue: usize,
+    /// None if the client follows the leader.
+    node: Option<String>,
+    /// Whether the client must find it empty itself, even if others have drained the queue.
+    must_be_asked: bool,
+}
+
+impl Source {
+    fn any(queue: usize) -> Self {
+        Self { queue, node: None, must_be_asked: false }
+    }
+}
+
 impl ClientPool {
+    /// Lets the consumers of the run take messages until each has been delivered once, or the
+    /// queues are drained without that. Then closes them.
+    pub(super) async fn await_first_deliveries(
+        &self,
+        workload: &Workload,
+        leader: Option<&str>,
+        takes: &[Operation],
+        stop: &CancellationToken,
+    ) {
+        let consumers = std::mem::take(&mut *locked(&self.consumers));
+        if consumers.is_empty() || self.undelivered.is_empty() {
+            return;
+        }
+        let queues = 0..takes.len();
+        let mut all = Vec::new();
+        for mut client in consumers {
+            // It has a connection to each node that it has used, which may have prefetched from any
+            // queue.
+            client.routing = Routing::Pinned;
+            let mut sources = VecDeque::new();
+            for node in client.used_nodes() {
+                let source =
+                    |queue| Source { queue, node: Some(node.clone()), must_be_asked: true };
+                sources.extend(queues.clone().map(source));
+            }
+            all.push((client, sources));
+        }
+        // The old ones may get nothing more, if forgotten messages fill their prefetch limits.
+        all.push((
+            self.new_consumer(all.len(), workload, leader),
+            queues.map(Source::any).collect(),
+        ));
+
+        let progress = self.drain_progress.clone();
+        let drain = Arc::new(Drain::new(workload, takes.to_vec(), progress, &self.recorder.slow));
+        let mut draining = JoinSet::new();
+        for (mut client, sources) in all {
+            let drain = drain.clone();
+            let undelivered = self.undelivered.clone();
+            let stop = stop.clone();
+            draining.spawn(async move {
+                let is_done = || stop.is_cancelled() || undelivered.is_empty();
+                drain.empty(&mut client, sources, is_done).await;
+                client
+            });
+        }
+
+        // No consumer is closed while another one still asks.
+        let consumers = draining.join_all().await;
+        let has_asked_all = !stop.is_cancelled() && !drain.deadline.has_passed();
+        if has_asked_all {
+            self.recorder.record(Line::note(Note::ConsumersReplaced, FaultLine::default()));
+        }
+        drop(consumers);
+    }
+
+    fn new_consumer(
+        &self,
+        index: usize,
+        workload: &Workload,
+        leader: Option<&str>,
+    ) -> ClientProcess {
+        let mut client = ClientProcess::new(self, index, workload, 0);
+        client.routing = Routing::Leader;
+        client.turn_to(leader);
+        client
+    }
+
     /// Empties queues, given the operations that take an element of each. Returns the keys of those
     /// that responded, and were not drained in time.
     pub(super) async fn drain(
@@ -63,17 +152,16 @@ impl ClientPool {
         let queues = drain.queues.len();
         let mut draining = JoinSet::new();
         for index in 0..clients {
-            let mut client = ClientProcess::new(self, index, workload, 0);
-            client.routing = Routing::Leader;
-            client.turn_to(leader);
+            let mut client = self.new_consumer(index, workload, leader);
             // With few queues, several clients drain each.
             let is_own = |queue: &usize| {
                 if queues < clients { index % queues == *queue } else { queue % clients == index }
             };
-            let own = (0..queues).filter(is_own).collect();
+            let own = (0..queues).filter(is_own).map(Source::any).collect();
             let drain = drain.clone();
             let stop = stop.clone();
-            draining.spawn(async move { drain.empty(client, own, &stop).await });
+            draining
+                .spawn(async move { drain.empty(&mut client, own, || stop.is_cancelled()).await });
         }
         while let Some(ended) = draining.join_next().await {
             ended.expect("no client panics");
@@ -107,29 +195,30 @@ impl Drain {
     /// Lets a client empty its own queues.
     async fn empty(
         &self,
-        mut client: ClientProcess,
-        mut own: VecDeque<usize>,
-        stop: &CancellationToken,
+        client: &mut ClientProcess,
+        mut own: VecDeque<Source>,
+        is_done: impl Fn() -> bool,
     ) {
-        while let Some(place) = own.pop_front() {
+        while let Some(source) = own.pop_front() {
             let asked = Instant::now();
-            if stop.is_cancelled() || self.deadline.has_passed() {
+            if is_done() || self.deadline.has_passed() {
                 return;
             }
             let take = {
-                let queue = locked(&self.queues[place]);
-                if queue.is_drained {
+                let queue = locked(&self.queues[source.queue]);
+                if queue.is_drained && !source.must_be_asked {
                     continue;
                 }
                 queue.take.clone()
             };
+            client.turn_to(source.node.as_deref());
             let outcome = client.perform_as_consumer(take).await;
             // Stay with a queue while it has elements, and otherwise turn to the next.
-            let is_taken = self.note(place, asked, &outcome);
+            let is_taken = self.note(source.queue, asked, &outcome);
             if is_taken {
-                own.push_front(place);
+                own.push_front(source);
             } else {
-                own.push_back(place);
+                own.push_back(Source { must_be_asked: false, ..source });
                 tokio::time::sleep(LOOK_PAUSE / own.len() as u32).await;
             }
         }

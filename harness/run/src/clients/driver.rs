@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use checker::history::NOT_UNDERSTOOD;
 use checker::history::{Cause, EventType};
+use checker::properties::delivery::Guarantee;
 use checker::properties::evidence::ZERO_AS_MISSING;
 use checker::sort::SharedSort;
 use faultline_spec::plan::{
     Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
     preparations,
 };
-use faultline_spec::workload::{Routing, Workload};
+use faultline_spec::workload::{ObjectKind, Routing, Workload};
 use faultline_systems::{Ending, Outcome};
 use serde_json::Value;
 use tokio::time::Instant;
@@ -82,8 +83,12 @@ impl ClientPool {
             let worker = Worker::new(runner, plan, shared.clone(), workload);
             clients.spawn(worker.work(start, stop.clone()));
         }
+        let keeps_consumers = must_deliver(workload);
         while let Some(ended) = clients.join_next().await {
-            ended.expect("no client panics");
+            let client = ended.expect("no client panics");
+            if keeps_consumers {
+                self.consumers.lock().expect("no client panics").push(client);
+            }
         }
 
         if shared.active_keys.ran_out().is_some_and(|at| at < start + workload.duration) {
@@ -118,7 +123,8 @@ impl ClientPool {
         let (drains, reads): (Vec<_>, _) =
             final_steps(workload).into_iter().partition(FinalStep::drains);
         if !drains.is_empty() {
-            let takes = drains.into_iter().map(|step| step.operation).collect();
+            let takes = Vec::from_iter(drains.into_iter().map(|step| step.operation));
+            self.await_first_deliveries(workload, leader, &takes, stop).await;
             return self.drain(workload, leader, takes, stop).await;
         }
 
@@ -140,6 +146,13 @@ impl ClientPool {
         }
         Vec::new()
     }
+}
+
+/// Whether the workload is that of a broker which must deliver each message within a limit.
+fn must_deliver(workload: &Workload) -> bool {
+    let work = &workload.workload;
+    let may_lose = work.delivery == Some(Guarantee::AtMostOnce);
+    work.kind == ObjectKind::Broker && !may_lose && workload.expect.redelivers_within.is_some()
 }
 
 /// Performs a final step as often as it says, or until it returns nothing.

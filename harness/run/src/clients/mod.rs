@@ -17,12 +17,13 @@ mod router;
 mod runner;
 mod session;
 mod steering;
+mod undelivered;
 mod worker;
 mod zeros;
 
 pub use pool::{ClientPool, Connect};
 pub(crate) use router::Router;
-pub(crate) use steering::Steering;
+pub(crate) use steering::{Rest, Steering};
 
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,9 @@ use super::acknowledged::Acknowledged;
 use super::drain_progress::DrainProgress;
 use super::recent_writes::RecentWrites;
 use super::router::Router;
+use super::runner::ClientProcess;
 use super::steering::Steering;
+use super::undelivered::Undelivered;
 
 /// Opens the connections of a client process, given its number.
 pub type Connect = Box<dyn Fn(usize) -> Box<dyn Client> + Send + Sync>;
@@ -33,6 +35,9 @@ pub struct ClientPool {
     /// Missing if clients look for the leader themselves.
     pub(crate) router: Option<Router>,
     pub(crate) steering: Arc<Steering>,
+    pub(crate) undelivered: Arc<Undelivered>,
+    /// The clients of a broker after their work, still connected.
+    pub(crate) consumers: Mutex<Vec<ClientProcess>>,
 }
 
 impl ClientPool {
@@ -48,6 +53,8 @@ impl ClientPool {
             drain_progress,
             router: None,
             steering: Arc::default(),
+            undelivered: Arc::default(),
+            consumers: Mutex::default(),
         }
     }
 

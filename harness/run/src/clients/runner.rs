@@ -1,6 +1,7 @@
 //! A client process: performs operations one at a time, retries where that is safe, and records
 //! invocations and completions.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -19,6 +20,7 @@ use super::memory::Memory;
 use super::pool::ClientPool;
 use super::recent_writes::RecentWrites;
 use super::router::Router;
+use super::undelivered::Undelivered;
 
 /// Pause before a retry. A cluster without a leader refuses at once.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -35,6 +37,8 @@ pub struct ClientProcess {
     nodes: Vec<String>,
     /// Index of the node for the next attempt.
     target: usize,
+    /// The indexes of the nodes that it has asked.
+    used: BTreeSet<usize>,
     /// Index of the client's own node.
     home: usize,
     /// Index of the node that led last, as far as the client knows.
@@ -58,6 +62,7 @@ pub struct ClientProcess {
     pipelines: bool,
     /// Missing if the final reads wait for nothing.
     pub(super) acknowledged: Option<Arc<Acknowledged>>,
+    undelivered: Arc<Undelivered>,
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
     random: Random,
@@ -84,6 +89,7 @@ impl ClientProcess {
             timeout: workload.clients.timeout,
             retry_for: workload.clients.retry_for,
             target: index % nodes.len(),
+            used: BTreeSet::new(),
             home: index % nodes.len(),
             leader: index % nodes.len(),
             router: pool.router.clone(),
@@ -97,6 +103,7 @@ impl ClientProcess {
             commits: work.commits,
             pipelines: work.in_flight.is_some(),
             acknowledged: may_lag.then(|| pool.acknowledged.clone()),
+            undelivered: pool.undelivered.clone(),
             nodes,
             random: stream(seed, &format!("routing {index}")),
             process: pool.next_process.fetch_add(1, Ordering::Relaxed),
@@ -115,6 +122,11 @@ impl ClientProcess {
             self.route();
         }
         self.client.connect(&self.nodes[self.target]).await;
+    }
+
+    /// Lists the nodes that it has asked.
+    pub(super) fn used_nodes(&self) -> Vec<String> {
+        self.used.iter().map(|node| self.nodes[*node].clone()).collect()
     }
 
     /// Makes a node the next one to be asked.
@@ -201,6 +213,7 @@ impl ClientProcess {
             self.leases.note(key, lease, outcome);
         }
         self.memory.learn(operation, outcome);
+        self.undelivered.note(operation, outcome);
         if let Some(acknowledged) = &self.acknowledged {
             acknowledged.note(operation, outcome);
         }
@@ -238,6 +251,7 @@ impl ClientProcess {
             Routing::Leader => self.route(),
             Routing::Pinned => {}
         }
+        self.used.insert(self.target);
         self.target
     }
 

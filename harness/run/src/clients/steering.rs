@@ -1,12 +1,13 @@
-//! What a run asks of its clients around a heal, beyond their plans.
+//! What a run asks of its clients beyond their plans: around a heal, and in a rest.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use checker::history::{Access, operation_kind};
-use faultline_base::recorder::Recorder;
+use checker::nemesis::{FaultLine, Note};
+use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::Operation;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -18,25 +19,75 @@ const PAUSE: Duration = Duration::from_millis(5);
 /// Shared by all clients of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Steering {
-    is_paused: watch::Sender<bool>,
+    pauses: watch::Sender<Pauses>,
     holds_writes: AtomicBool,
     open_writes: AtomicUsize,
     /// The kinds of operations that the verdict needs after the heal.
     wanted: Mutex<BTreeSet<String>>,
 }
 
+/// Why clients wait before their next operation.
+#[derive(Clone, Copy, Debug, Default)]
+struct Pauses {
+    /// Whether the digests of the nodes are compared, or have stayed different.
+    is_paused: bool,
+    /// How many steps with `rest` are under way.
+    rests: usize,
+}
+
+/// Lets the clients rest until it is dropped. The history has one pair of lines for rests that
+/// overlap.
+pub(crate) struct Rest {
+    steering: Arc<Steering>,
+    recorder: Arc<Recorder>,
+}
+
+impl Rest {
+    pub(crate) fn begin(steering: Arc<Steering>, recorder: Arc<Recorder>) -> Self {
+        steering.pauses.send_modify(|pauses| {
+            pauses.rests += 1;
+            if pauses.rests == 1 {
+                recorder.record(Line::note(Note::RestStarted, FaultLine::default()));
+            }
+        });
+        Self { steering, recorder }
+    }
+}
+
+impl Drop for Rest {
+    fn drop(&mut self) {
+        self.steering.pauses.send_modify(|pauses| {
+            pauses.rests -= 1;
+            if pauses.rests == 0 {
+                self.recorder.record(Line::note(Note::RestEnded, FaultLine::default()));
+            }
+        });
+    }
+}
+
+impl Pauses {
+    fn stop_clients(&self) -> bool {
+        self.is_paused || self.rests > 0
+    }
+}
+
 impl Steering {
     /// Lets clients wait before their next operation, or go on.
     pub(crate) fn set_paused(&self, is_paused: bool) {
-        self.is_paused.send_replace(is_paused);
+        self.pauses.send_modify(|pauses| pauses.is_paused = is_paused);
     }
 
     pub(crate) fn is_paused(&self) -> bool {
-        *self.is_paused.borrow()
+        self.pauses.borrow().is_paused
+    }
+
+    /// Whether clients must wait for [`Self::resumed`].
+    pub(super) fn stops_clients(&self) -> bool {
+        self.pauses.borrow().stop_clients()
     }
 
     pub(super) async fn resumed(&self) {
-        let _ = self.is_paused.subscribe().wait_for(|is_paused| !is_paused).await;
+        let _ = self.pauses.subscribe().wait_for(|pauses| !pauses.stop_clients()).await;
     }
 
     /// Lets clients skip their writes, and waits for those in flight.

@@ -68,8 +68,13 @@ impl Worker {
         }
     }
 
-    /// Works from `start` until `stop`.
-    pub(super) async fn work(mut self, start: Instant, stop: CancellationToken) {
+    /// Works from `start` until `stop`, and returns the client.
+    pub(super) async fn work(mut self, start: Instant, stop: CancellationToken) -> ClientProcess {
+        self.follow_plan(start, stop).await;
+        self.runner
+    }
+
+    async fn follow_plan(&mut self, start: Instant, stop: CancellationToken) {
         let mut pace = self.plan.pace();
         let steering = self.shared.steering.clone();
         while let Some(operation) = self.plan.next() {
@@ -84,7 +89,7 @@ impl Worker {
             } else if stop.is_cancelled() {
                 return;
             }
-            if steering.is_paused() {
+            if steering.stops_clients() {
                 let resumed = stop.run_until_cancelled(steering.resumed()).await;
                 if resumed.is_none() {
                     return;

@@ -1,5 +1,6 @@
 //! The loop of the fault injector: it takes commands from the scheduler and from tests.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use faultline_spec::plan::{PlannedFault, Schedule};
@@ -13,6 +14,7 @@ use super::injector::FaultInjector;
 use super::lines;
 use super::outage::OutageMonitor;
 use super::scheduler::{Command, RecoveryWait, Scheduler};
+use crate::clients::Steering;
 
 /// How often the members are compared with the conditions that were recorded last.
 const CONDITIONS_PAUSE: Duration = Duration::from_millis(200);
@@ -25,6 +27,7 @@ impl FaultInjector {
         schedule: Schedule,
         end: Instant,
         recovery: RecoveryWait,
+        steering: &Arc<Steering>,
         stop: &CancellationToken,
     ) {
         let events = Events::new(&self.system, self.running.subscribe());
@@ -34,7 +37,7 @@ impl FaultInjector {
 
         // The scheduler does all the waiting, and sends a command whenever a fault is due.
         let ends_early = schedule.ends_with_last_rule();
-        let scheduler = Scheduler::start(schedule, recovery, &events, &sender);
+        let scheduler = Scheduler::start(schedule, recovery, &events, steering, &sender);
         // Without this sender, the channel closes when the last rule has ended.
         let keeps_open = !ends_early;
         let _sender = keeps_open.then_some(sender);

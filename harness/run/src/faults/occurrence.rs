@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
@@ -22,6 +23,7 @@ use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
 use super::scheduler::{Begun, Command, DueFault, Ending, RecoveryWait, Report, Unmet};
+use crate::clients::{Rest, Steering};
 
 /// So many acknowledged writes show that a cluster has recovered.
 const RECOVERED: Served = Served { writes: 5, without: None };
@@ -38,6 +40,7 @@ pub(super) struct OccurrenceTask {
     /// How many steps have begun.
     steps_begun: usize,
     events: Events,
+    steering: Arc<Steering>,
     commands: mpsc::Sender<Command>,
     report: mpsc::UnboundedSender<Report>,
     /// Faults that end while the next steps are under way.
@@ -65,6 +68,7 @@ impl OccurrenceTask {
     pub(super) fn new(
         number: usize,
         events: &Events,
+        steering: &Arc<Steering>,
         commands: &mpsc::Sender<Command>,
         report: &mpsc::UnboundedSender<Report>,
     ) -> Self {
@@ -73,6 +77,7 @@ impl OccurrenceTask {
             rule: 0,
             steps_begun: 0,
             events: events.clone(),
+            steering: steering.clone(),
             commands: commands.clone(),
             report: report.clone(),
             ends: JoinSet::new(),
@@ -88,14 +93,14 @@ impl OccurrenceTask {
         occurrence: Occurrence,
         previous_end: Option<oneshot::Receiver<()>>,
     ) {
-        self.rule = rule_of(&occurrence);
+        self.rule = occurrence.rule;
         tokio::time::sleep_until(self.events.start() + occurrence.at).await;
         if let Some(end) = previous_end {
             let _ = end.await;
         }
 
         // The next occurrence of a periodic rule waits for this task, and so for its heals.
-        let is_periodic = occurrence.periodic_rule.is_some();
+        let is_periodic = occurrence.is_periodic;
         self.rounds(occurrence).await;
         if is_periodic {
             for heal in self.heals {
@@ -110,7 +115,7 @@ impl OccurrenceTask {
         occurrence: Occurrence,
         wait: &RecoveryWait,
     ) -> bool {
-        self.rule = rule_of(&occurrence);
+        self.rule = occurrence.rule;
         let began = Instant::now();
         let recovery = if occurrence.after_start { Ok(()) } else { self.recovery(wait).await };
         if let Err(line) = recovery {
@@ -368,9 +373,13 @@ impl OccurrenceTask {
         let events = self.events.clone();
         let commands = self.commands.clone();
         let next = step.next;
+        let rest =
+            step.is_rest.then(|| Rest::begin(self.steering.clone(), events.recorder.clone()));
         let end = async move {
             injected.await;
-            end_faults(events, commands, step).await
+            let heals = end_faults(events, commands, step).await;
+            drop(rest);
+            heals
         };
         match next {
             None => self.heals.extend(end.await),
@@ -479,10 +488,6 @@ async fn end_faults(events: Events, commands: mpsc::Sender<Command>, step: Step)
         heals.push(heal);
     }
     heals
-}
-
-fn rule_of(occurrence: &Occurrence) -> usize {
-    occurrence.faults().next().map_or(0, |fault| fault.rule.rule)
 }
 
 /// Returns the seed that resolves the targets in a step's conditions.

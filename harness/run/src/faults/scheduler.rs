@@ -4,6 +4,7 @@
 //! It does nothing to the system itself. The fault injector does, one command at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use faultline_spec::plan::{Condition, PlannedFault, Schedule};
@@ -17,6 +18,7 @@ use super::events::Events;
 use super::full_recovery::FullRecovery;
 use super::occurrence::OccurrenceTask;
 use super::roles::Roles;
+use crate::clients::Steering;
 
 /// What the fault injector is to do.
 #[derive(Debug)]
@@ -134,6 +136,7 @@ impl Scheduler {
         schedule: Schedule,
         recovery: RecoveryWait,
         events: &Events,
+        steering: &Arc<Steering>,
         commands: &mpsc::Sender<Command>,
     ) -> Self {
         let (report, reports) = mpsc::unbounded_channel();
@@ -143,7 +146,7 @@ impl Scheduler {
         let mut timed = Vec::new();
         let mut previous_ends = BTreeMap::new();
         for (number, occurrence) in schedule.occurrences.into_iter().enumerate() {
-            let task = OccurrenceTask::new(number, events, commands, &report);
+            let task = OccurrenceTask::new(number, events, steering, commands, &report);
             if occurrence.after_recovery || occurrence.after_start {
                 chained.extend(occurrence.faults().cloned());
                 chain.push((task, occurrence));
@@ -155,8 +158,11 @@ impl Scheduler {
                 // The occurrences of a periodic rule must not overlap. Each waits until the
                 // previous one drops its sender.
                 let (ended, end) = oneshot::channel::<()>();
-                let previous_end =
-                    occurrence.periodic_rule.and_then(|rule| previous_ends.insert(rule, end));
+                let previous_end = if occurrence.is_periodic {
+                    previous_ends.insert(occurrence.rule, end)
+                } else {
+                    None
+                };
                 tasks.spawn(async move {
                     task.run(occurrence, previous_end).await;
                     drop(ended);

@@ -271,7 +271,9 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
         },
         at_least: workload.expect.faults.as_ref().map_or(1, |floors| floors.of(place)).into(),
     };
-    workload.faults.iter().enumerate().map(expectation).collect()
+    // A rule that only lets the clients rest has no effect to confirm.
+    let has_faults = |(_, rule): &(usize, &FaultRule)| rule.faults().next().is_some();
+    workload.faults.iter().enumerate().filter(has_faults).map(expectation).collect()
 }
 
 /// Returns how soon an operation must succeed while a majority is healthy. The default is 20

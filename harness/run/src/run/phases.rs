@@ -157,7 +157,7 @@ impl TestBed {
         let _digest_samples = self.sample_digests(workload);
 
         // The run spends its duration here.
-        self.injector.run(schedule, end, recovery, &faults_end).await;
+        self.injector.run(schedule, end, recovery, &self.clients.steering, &faults_end).await;
         self.await_requesters(workload, interrupt).await;
         Driving { clients, stop, catch_up, _digest_samples }
     }

@@ -88,7 +88,10 @@ impl Schedule {
             let following = following.and_then(|(_, faults)| faults.first());
             occurrences.entry(occurrence).or_default().push(step(faults, following, &ends));
         }
-        let occurrence = |steps| Occurrence { rounds: vec![steps], ..Occurrence::default() };
+        let occurrence = |steps: Vec<Step>| {
+            let rule = steps[0].faults[0].rule.rule;
+            Occurrence { rule, rounds: vec![steps], ..Occurrence::default() }
+        };
         Ok(Self { occurrences: occurrences.into_values().map(occurrence).collect() })
     }
 }

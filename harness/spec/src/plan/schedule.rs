@@ -33,8 +33,10 @@ pub struct Occurrence {
     pub after_recovery: bool,
     /// Whether it comes before those, and waits for nothing.
     pub after_start: bool,
-    /// The number of its rule, if that is periodic. The occurrences of such a rule never overlap.
-    pub periodic_rule: Option<usize>,
+    /// The number of its rule, counted from 1.
+    pub rule: usize,
+    /// Whether that rule is periodic. The occurrences of such a rule never overlap.
+    pub is_periodic: bool,
     /// The rounds, each a sequence of steps. A triggered rule has one round for each time that it
     /// is triggered.
     pub rounds: Vec<Vec<Step>>,
@@ -55,6 +57,8 @@ pub struct Step {
     pub faults: Vec<PlannedFault>,
     /// How long the faults are active.
     pub lasts: Lasts,
+    /// Whether clients begin no operation for that time.
+    pub is_rest: bool,
     /// The condition that ends them earlier.
     pub until: Option<Condition>,
     /// The time from the start of this step to the start of the next one. If `None`, the next step
@@ -157,24 +161,20 @@ impl FaultRule {
 /// the period.
 fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> Vec<Occurrence> {
     let count = rule.occurrences(duration);
+    let of_rule = || Occurrence { rule: rule.number, ..Occurrence::default() };
     match &rule.when {
         When::At(at) => {
             let rounds = vec![round(rule, 1, random)];
-            vec![Occurrence { at: *at, rounds, ..Occurrence::default() }]
+            vec![Occurrence { at: *at, rounds, ..of_rule() }]
         }
         When::AfterRecovery | When::AfterStart => {
             let rounds = vec![round(rule, 1, random)];
             let after_start = rule.when == When::AfterStart;
-            vec![Occurrence {
-                after_recovery: !after_start,
-                after_start,
-                rounds,
-                ..Occurrence::default()
-            }]
+            vec![Occurrence { after_recovery: !after_start, after_start, rounds, ..of_rule() }]
         }
         When::On(trigger, _) => {
             let rounds = (1..=count).map(|number| round(rule, number, random)).collect();
-            vec![Occurrence { on: Some(trigger.clone()), rounds, ..Occurrence::default() }]
+            vec![Occurrence { on: Some(trigger.clone()), rounds, ..of_rule() }]
         }
         When::Every(period) => {
             // All times are chosen before any round. Another order would change every schedule.
@@ -183,9 +183,9 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             let begins: Vec<_> = (0..count).map(&mut begin).collect();
             let occurrence = |(slot, at): (usize, Duration)| Occurrence {
                 at,
-                periodic_rule: Some(rule.number),
+                is_periodic: true,
                 rounds: vec![round(rule, slot + 1, random)],
-                ..Occurrence::default()
+                ..of_rule()
             };
             begins.into_iter().enumerate().map(occurrence).collect()
         }
@@ -209,6 +209,7 @@ fn planned(step: &RuleStep, rule: RuleOccurrence, random: &mut Random) -> Step {
         names: step.names.clone(),
         heal: step.heal.clone(),
         lasts: step.lasts,
+        is_rest: step.is_rest,
         until: step.until.clone().map(Condition::Event),
         next: step.next,
     }

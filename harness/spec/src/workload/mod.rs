@@ -38,7 +38,7 @@ pub use self::limits::NodeLimits;
 pub use self::maelstrom::{LatencyDistribution, MaelstromProgram, SetWorkload, Topology};
 pub use self::message_kind::MessageKind;
 pub use self::protocol::Protocol;
-pub use self::rule::{FaultRule, TIMES_MAX, When};
+pub use self::rule::{FaultRule, REST, TIMES_MAX, When};
 pub use self::selection::Selection;
 pub use self::shape::{Budget, Expectations, Floors, Source, Workload};
 pub(crate) use self::step::Weighted;

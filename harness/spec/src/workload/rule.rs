@@ -130,6 +130,9 @@ enum After {
 #[derive(Clone, Copy, Debug)]
 struct Times(u32);
 
+/// The key of the step in which clients send nothing.
+pub const REST: &str = "rest";
+
 /// The maximum of `times`, which is also the meaning of `always`.
 pub const TIMES_MAX: u32 = 1_000;
 
@@ -168,8 +171,14 @@ impl FaultRule {
             step.lasts == Lasts::UntilHealed || step.within.is_some() || !step.names.is_empty()
         };
         self.when.is_chained()
+            || self.has_rest()
             || self.steps.iter().any(reacts)
             || self.triggers().any(Trigger::watches_process)
+    }
+
+    /// Whether a step lets the clients rest.
+    pub fn has_rest(&self) -> bool {
+        self.steps.iter().any(|step| step.is_rest)
     }
 
     /// Describes the rule in words: `every 5s: kill, pause`.
@@ -183,6 +192,9 @@ impl FaultRule {
         };
         let mut kinds: Vec<_> = self.faults().map(Fault::kind).collect();
         kinds.dedup();
+        if self.has_rest() {
+            kinds.push(REST);
+        }
         format!("{when}: {}", kinds.join(", "))
     }
 

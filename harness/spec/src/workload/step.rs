@@ -1,7 +1,7 @@
 //! The steps of a fault rule.
 //!
 //! A step first waits for its event, if it has one, and names its nodes. Then it injects faults,
-//! heals earlier ones, or waits.
+//! heals earlier ones, waits, or lets the clients rest.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,8 +27,10 @@ pub struct RuleStep {
     pub names: BTreeMap<String, Target>,
     /// `heal`: the target whose faults from `inject` end.
     pub heal: Option<Target>,
-    /// `for`: how long the faults last. `wait`: how long a step without faults takes.
+    /// `for`: how long the faults last. `wait` and `rest`: how long a step without faults takes.
     pub lasts: Lasts,
+    /// Whether it has `rest`, so that clients begin no operation while it lasts.
+    pub is_rest: bool,
     /// `until`: an event that ends the faults before their time is over.
     pub until: Option<Trigger>,
     /// `next`: the time from the start of this step to the start of the next one. If left out, the
@@ -117,6 +119,8 @@ pub(super) struct RawStep {
     name: BTreeMap<String, Target>,
     /// How long a step without faults takes.
     wait: Option<Time>,
+    /// Like `wait`, but the clients send nothing meanwhile.
+    rest: Option<Time>,
     /// How long the faults last: a duration, or `ever` for the rest of the run.
     r#for: Option<Lasts>,
     /// An event that ends the faults earlier.
@@ -140,8 +144,20 @@ impl TryFrom<RawStep> for RuleStep {
     type Error = &'static str;
 
     fn try_from(written: RawStep) -> Result<Self, Self::Error> {
-        let RawStep { on, within, name, wait, r#for, until, next, one_of, all_of, inject, heal } =
-            written;
+        let RawStep {
+            on,
+            within,
+            name,
+            wait,
+            rest,
+            r#for,
+            until,
+            next,
+            one_of,
+            all_of,
+            inject,
+            heal,
+        } = written;
         if within.is_some() && on.is_none() && name.is_empty() {
             return Err("`within` requires `on` or `name`");
         }
@@ -149,6 +165,15 @@ impl TryFrom<RawStep> for RuleStep {
         let next = next.map(|Time(it)| it);
         let step = Self { on, within, names: name, heal, until, next, ..Self::default() };
         let has_choice = one_of.is_some() || all_of.is_some();
+        if let Some(Time(rest)) = rest {
+            let has_action = wait.is_some() || r#for.is_some() || inject.is_some();
+            if has_action || has_choice || step.heal.is_some() {
+                return Err("a step with `rest` does nothing else: to overlap it with the next \
+                            step, add `next: 0s`");
+            }
+            return Ok(Self { lasts: Lasts::For(rest), is_rest: true, ..step });
+        }
+
         let has_time = step.until.is_some() || next.is_some();
         let actions = [wait.is_some() || r#for.is_some(), inject.is_some(), step.heal.is_some()];
         let has_several_actions = actions.into_iter().filter(|is_given| *is_given).count() > 1;

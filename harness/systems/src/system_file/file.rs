@@ -313,6 +313,11 @@ impl SystemFile {
         Ok(Self { assets: system.assets, ..file })
     }
 
+    /// Whether it takes the sections that it lacks from a built-in system.
+    pub fn extends_built_in(&self) -> bool {
+        self.extends.is_some()
+    }
+
     /// Parses the text of a system file. `path` is used in messages.
     fn parse(path: &Path, text: &str, directory: PathBuf) -> Result<Self, Diagnostics> {
         let (mut file, map): (Self, _) = yaml::parse(path, text)?;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use checker::history::Access;
 use faultline_spec::workload::{
-    Behind, CaughtUp, Choice, Fault, FaultRule, FileEvent, FilePattern, Lasts, RuleStep, Served,
-    TIMES_MAX, Target, Trigger, When, duration_words,
+    Behind, CaughtUp, Choice, Fault, FaultRule, FileEvent, FilePattern, Lasts, REST, RuleStep,
+    Served, TIMES_MAX, Target, Trigger, When, duration_words,
 };
 use faultline_spec::yaml::Segment;
 
@@ -60,8 +60,8 @@ impl Validation<'_> {
             }
         }
 
-        let has_faults = rule.faults().next().is_some();
-        self.require(has_faults || !rule.in_sequence, &key("sequence"), "a fault is needed");
+        let has_action = rule.faults().next().is_some() || rule.has_rest();
+        self.require(has_action || !rule.in_sequence, &key("sequence"), "a fault is needed");
         for (place, step) in rule.steps.iter().enumerate() {
             self.step(&step_path(number, rule, place), step, rule.in_sequence);
         }
@@ -86,7 +86,15 @@ impl Validation<'_> {
         }
 
         let waits = in_sequence && step.faults.is_empty();
-        let length_key = if waits { key("wait") } else { key("for") };
+        let length_key = if step.is_rest {
+            key(REST)
+        } else if waits {
+            key("wait")
+        } else {
+            key("for")
+        };
+        let pauses_commands = step.is_rest && self.workload.workload.suite().is_some();
+        self.require(!pauses_commands, &length_key, "test commands cannot be paused");
         let zero = step.lasts == Lasts::For(Duration::ZERO);
         self.require(!zero, &length_key, "a fault of length zero does nothing");
         let stays = step.lasts == Lasts::Ever && self.workload.workload.is_eventual();

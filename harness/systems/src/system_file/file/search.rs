@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use faultline_spec::workload::{Fault, FilePattern, NODES_MAX};
+use faultline_spec::workload::{Fault, FilePattern, NODES_MAX, REST};
 use faultline_spec::yaml::suggest;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -101,7 +101,7 @@ impl SystemFile {
 
         let clients = self.client_names();
         let own = self.hooks.keys().chain(self.versions.keys()).map(String::as_str);
-        let known: Vec<_> = own.chain(Fault::KINDS).chain(clients.clone()).collect();
+        let known: Vec<_> = own.chain(Fault::KINDS).chain([REST]).chain(clients.clone()).collect();
         for name in skip.iter().filter(|name| !known.contains(&name.as_str())) {
             let hint = suggest(name, &known);
             let message = format!("`{name}` is no fault, client, hook or version{hint}");

@@ -1,0 +1,47 @@
+//! Tracks the messages that a broker has acknowledged, and has given to no client yet.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, MutexGuard};
+
+use checker::history::EventType;
+use faultline_spec::plan::{Action, Operation};
+use faultline_systems::Outcome;
+
+/// The values of the messages, which are unique in a run.
+#[derive(Debug, Default)]
+pub(crate) struct Undelivered(Mutex<Messages>);
+
+#[derive(Debug, Default)]
+struct Messages {
+    waiting: BTreeSet<i64>,
+    /// A message may be delivered before its publish is acknowledged.
+    delivered: BTreeSet<i64>,
+}
+
+impl Undelivered {
+    pub(super) fn note(&self, operation: &Operation, outcome: &Outcome) {
+        if outcome.event_type != EventType::Ok {
+            return;
+        }
+        if let Action::Publish(value) = operation.action {
+            let mut messages = self.messages();
+            if !messages.delivered.contains(&value) {
+                messages.waiting.insert(value);
+            }
+        } else if let Action::Receive(_) = operation.action
+            && let Some(value) = outcome.value[1].as_i64()
+        {
+            let mut messages = self.messages();
+            messages.waiting.remove(&value);
+            messages.delivered.insert(value);
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.messages().waiting.is_empty()
+    }
+
+    fn messages(&self) -> MutexGuard<'_, Messages> {
+        self.0.lock().expect("no client panics")
+    }
+}

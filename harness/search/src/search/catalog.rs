@@ -4,10 +4,12 @@
 //! on it. A third node that is up to date would otherwise hide what is wrong with the second.
 
 mod disks;
+mod holds;
 mod messages;
 mod network;
 mod operations;
 mod responses;
+mod rests;
 mod returns;
 
 use serde_json::Value;
@@ -33,6 +35,7 @@ pub(super) fn scenarios(
     let mut all = [
         returns::returns(usual),
         returns::crashes(usual),
+        rests::rests(usual),
         messages::late_messages(usual),
         supported(usual, network::links(usual)),
         supported(usual, network::clocks(usual)),
@@ -42,6 +45,7 @@ pub(super) fn scenarios(
         operations::hooks(usual),
         operations::repairs(usual),
         crash_points::scenarios(usual, points.unwrap_or_default()),
+        holds::holds(usual, points.unwrap_or_default()),
     ]
     .concat();
     all.extend(subject.swarms().into_iter().map(|name| swarm(usual, name)));

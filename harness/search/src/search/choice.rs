@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::sort::SharedSort;
 use faultline_base::random::stream;
+use faultline_spec::workload::REST;
 use serde_json::{Value, json};
 
 use super::clients::Client;
@@ -29,6 +30,8 @@ const LIFE_STARTS_MIN: f64 = 5.0;
 const LIFE_STARTS_MAX: f64 = 12.0;
 /// The upper bound is at least so many seconds, however quickly a cluster starts.
 const ALLOWED_LIFE_SECONDS: f64 = 40.0;
+/// If a library is under test, the faults of its store get only this fraction of their weight.
+const STORE_WEIGHT_FACTOR: f64 = 0.25;
 /// The first estimate for a swarm on a system from a system file.
 const SWARM_SECONDS: f64 = 25.0;
 /// So many runs in any family count as much as one in the family that a value is chosen for.
@@ -137,7 +140,15 @@ impl Chooser<'_> {
         let has_completed =
             state.scenarios.values().any(|it| it.family == family && it.complete > 0);
         let is_served = has_completed || self.jobs.running.iter().any(|job| job.purpose == purpose);
-        if is_served { ATTEMPTS_MAX } else { state.spent(purpose).runs.min(ATTEMPTS_MAX) }
+        if is_served || self.tests_only_store(family) {
+            return ATTEMPTS_MAX;
+        }
+        state.spent(purpose).runs.min(ATTEMPTS_MAX)
+    }
+
+    /// Whether a family injects its faults into a store that is not what the user tests.
+    fn tests_only_store(&self, family: Family) -> bool {
+        self.jobs.subject.has_built_in_store() && !family.loses_responses()
     }
 
     /// Returns how long a cluster should live. Every family should have had its turn after a third
@@ -201,6 +212,11 @@ impl Chooser<'_> {
         let seconds =
             self.jobs.state.spent(purpose).seconds + running as f64 * self.cluster_seconds(family);
         let penalty = if is_repeat { 2.0 } else { 1.0 };
+        if self.tests_only_store(family) {
+            // Its next cluster counts too, or it would come first for having had no time yet.
+            let seconds = seconds + self.cluster_seconds(family);
+            return seconds / (STORE_WEIGHT_FACTOR * family.weight()) * penalty;
+        }
         seconds / family.weight() * penalty
     }
 
@@ -242,7 +258,7 @@ impl Chooser<'_> {
         let kinds = scenarios.iter().flat_map(|scenario| scenario.needs.kinds());
         let mut setup = first.setup.clone().prepared_for(kinds);
         let fixed: BTreeSet<_> = setup.0.keys().cloned().collect();
-        for (key, values) in self.alternatives(first.family) {
+        for (key, values) in self.alternatives(scenarios) {
             if !fixed.contains(key) {
                 let value = self.least_used(&setup, first, key, values);
                 setup = setup.with(key, value);
@@ -256,24 +272,29 @@ impl Chooser<'_> {
     }
 
     /// Returns the keys that a setup can vary, with their values: the options, then the client.
-    fn alternatives(&self, family: Family) -> Vec<(&str, Vec<Weighted>)> {
+    fn alternatives(&self, scenarios: &[Scenario]) -> Vec<(&str, Vec<Weighted>)> {
+        let family = scenarios[0].family;
         let mut alternatives = Vec::new();
         for (key, values) in &self.jobs.subject.options {
             let values = values.iter().map(|value| Weighted { value: value.clone(), weight: 1.0 });
             alternatives.push((key.as_str(), values.collect()));
         }
         let weighted = |it: &Client| Weighted { value: json!(it.name), weight: it.weight(family) };
-        alternatives.push((CLIENT, self.clients(family).map(weighted).collect()));
+        alternatives.push((CLIENT, self.clients(scenarios).map(weighted).collect()));
         alternatives
     }
 
-    /// Returns the clients that suit a family. Most attempts to take a lock fail even in a healthy
-    /// cluster, so a wait for acknowledged writes would mistake contention for an outage.
-    fn clients(&self, family: Family) -> impl Iterator<Item = &Client> {
-        let all = &self.jobs.subject.clients;
-        let allows_locks =
-            matches!(family, Family::Crash | Family::Swarm) || all.iter().all(Client::holds_locks);
-        all.iter().filter(move |client| allows_locks || !client.holds_locks())
+    /// Returns the clients that suit some scenarios of one family.
+    fn clients(&self, scenarios: &[Scenario]) -> impl Iterator<Item = &Client> {
+        let needs_rest = scenarios.iter().any(|scenario| scenario.needs.has(REST));
+        let all = self.jobs.subject.clients.iter();
+        let able = all.filter(move |client| client.can_rest() || !needs_rest);
+
+        // Most attempts to take a lock fail even in a healthy cluster, so a wait for acknowledged
+        // writes would mistake contention for an outage.
+        let allows_locks = matches!(scenarios[0].family, Family::Crash | Family::Swarm)
+            || able.clone().all(Client::holds_locks);
+        able.filter(move |client| allows_locks || !client.holds_locks())
     }
 
     /// Returns the value that was used least for its weight, or the first if none may be chosen.

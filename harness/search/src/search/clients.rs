@@ -59,6 +59,11 @@ impl Client {
         ["lock", "lease"].contains(&self.name.as_str())
     }
 
+    /// Whether a step with `rest` can pause it.
+    pub(super) fn can_rest(&self) -> bool {
+        self.name != "commands"
+    }
+
     /// Whether its writes can be recognised on disk.
     pub(super) fn has_traceable_writes(&self) -> bool {
         ObjectKind::named(&self.name).is_some_and(|kind| kind.profile().writes_numbers)

@@ -26,12 +26,12 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(2);
 const POINT_WAIT_MIN: Duration = Duration::from_secs(5);
 /// The phase in which nothing but clients keep a node busy.
 const LOAD: &str = "load";
-const ELECTION: &str = "an election";
+pub(super) const ELECTION: &str = "an election";
 
 /// One kind of operation on similar files, in one phase.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct CrashPoint {
-    phase: String,
+    pub(super) phase: String,
     /// The operation, such as `fsync`.
     pub(super) on: String,
     /// The pattern of the files, such as `*.wal`.
@@ -40,6 +40,38 @@ pub(super) struct CrashPoint {
     count: u64,
     /// How often all nodes did in all phases.
     total: u64,
+}
+
+impl CrashPoint {
+    /// Returns how promising it is. Rare operations are, because random faults miss them.
+    pub(super) fn weight(&self) -> f64 {
+        1.0 / (2.0 + self.total as f64).ln()
+    }
+
+    /// Returns the event of its first operation on the victim.
+    pub(super) fn event(&self) -> Value {
+        json!({ "node": VICTIM, "on": self.on, "files": self.files })
+    }
+}
+
+/// Returns the step that waits for a file operation, and injects a fault there.
+pub(super) fn inject_at(writer: &Writer<'_>, file: &Value, fault: &Value) -> Vec<Value> {
+    let mut step = await_event(json!({ "file": file }), writer.timing.t(2.0).max(POINT_WAIT_MIN));
+    step[0]["inject"] = json!([fault]);
+    step
+}
+
+/// Returns the points of the phases that this cluster has, each with the steps that enter its phase.
+pub(super) fn with_entries<'a>(
+    writer: &Writer<'_>,
+    points: &'a [CrashPoint],
+) -> Vec<(&'a CrashPoint, Vec<Value>)> {
+    let mut all = Vec::new();
+    for (phase, entry) in phases(writer).into_iter().chain([(LOAD.into(), vec![])]) {
+        let of_phase = points.iter().filter(|point| point.phase == phase).take(POINTS_MAX);
+        all.extend(of_phase.map(|point| (point, entry.clone())));
+    }
+    all
 }
 
 /// Returns each phase with the steps that make the victim enter it.
@@ -151,10 +183,8 @@ struct Crash<'a> {
 /// Returns a scenario for each point and each way to fail there.
 pub(super) fn scenarios(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario> {
     let mut all = Vec::new();
-    for (phase, entry) in phases(writer).into_iter().chain([(LOAD.into(), vec![])]) {
-        for point in points.iter().filter(|point| point.phase == phase).take(POINTS_MAX) {
-            all.extend(crashes(writer, point).iter().map(|crash| crash.scenario(writer, &entry)));
-        }
+    for (point, entry) in with_entries(writer, points) {
+        all.extend(crashes(writer, point).iter().map(|crash| crash.scenario(writer, &entry)));
     }
     all
 }
@@ -215,14 +245,14 @@ impl Crash<'_> {
         }
     }
 
-    /// Prefers rare operations, which random faults miss. Then those right after a rename, when
-    /// one file is newer than the others, and crashes whose damage no other node can hide.
+    /// Prefers crashes right after a rename, when one file is newer than the others, and those
+    /// whose damage no other node can hide.
     fn weight(&self) -> f64 {
         let double = |applies| if applies { 2.0 } else { 1.0 };
         double(self.is_after && self.point.on == "rename")
             * double(self.third.is_some())
             * double(self.nth.is_none())
-            / (2.0 + self.point.total as f64).ln()
+            * self.point.weight()
     }
 
     fn leave_third_behind(&self, writer: &Writer<'_>) -> Vec<Value> {
@@ -234,10 +264,8 @@ impl Crash<'_> {
     /// Returns the step that waits for the file operation, and injects the fault there.
     fn step(&self, writer: &Writer<'_>) -> Vec<Value> {
         let CrashPoint { on, files, .. } = self.point;
-        let mut file = json!({ "node": VICTIM, "on": on, "files": files });
+        let mut file = self.point.event();
         merge(&mut file, &json!({ "nth": self.nth, "after": self.is_after.then_some(true) }));
-        let mut step =
-            await_event(json!({ "file": file }), writer.timing.t(2.0).max(POINT_WAIT_MIN));
         let error = if on == "write" { "ENOSPC" } else { "EIO" };
         let fault = match self.how {
             "fail" => {
@@ -246,8 +274,7 @@ impl Crash<'_> {
             "tear" => torn_power_loss(VICTIM),
             how => fault(how, VICTIM),
         };
-        step[0]["inject"] = json!([fault]);
-        step
+        inject_at(writer, &file, &fault)
     }
 
     /// Brings the victim back, and makes the majority depend on it.

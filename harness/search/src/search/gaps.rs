@@ -81,8 +81,14 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     if points.is_some_and(never_syncs) {
         all.push("most faults on `fsync`: no node synced while the search learned".into());
     }
-    for phase in tour(&writer).iter().skip(state.spent(Purpose::Files).scenarios as usize) {
-        all.push(format!("crash points during {}: no run has observed that phase", phase.name));
+    if subject.has_built_in_store() {
+        all.push(
+            "crash points, and most other faults of the store: your client is under test".into(),
+        );
+    } else {
+        for phase in tour(&writer).iter().skip(state.spent(Purpose::Files).scenarios as usize) {
+            all.push(format!("crash points during {}: no run has observed that phase", phase.name));
+        }
     }
     for kind in &state.pointless {
         all.push(format!("`{kind}` faults: they had no effect on a cluster under load"));

@@ -136,10 +136,11 @@ impl Jobs<'_> {
         }
         workload["duration"] = in_seconds(self.fitting_duration(&scenarios, full));
 
-        // The rate of a lock depends on whether its holder has survived.
-        let client = subject.client(&setup);
-        if matches!(purpose, Purpose::Explore(_)) && !client.holds_locks() {
-            workload["expect"]["recovers_between_rules"] = true.into();
+        if matches!(purpose, Purpose::Explore(_)) {
+            // The rate of a lock depends on whether its holder has survived.
+            if !subject.client(&setup).holds_locks() {
+                workload["expect"]["recovers_between_rules"] = true.into();
+            }
             workload = self.observing_requests(workload, &setup);
         }
         Job { scenarios, full_duration: Some(full), ..self.with_setup(setup, purpose, workload) }

@@ -146,6 +146,10 @@ impl Jobs<'_> {
         if self.state.points.is_some() || !self.may_start(Purpose::Files, TRIES) {
             return None;
         }
+        // Crash points would only test the store.
+        if self.subject.has_built_in_store() {
+            return None;
+        }
         let tour = crash_points::tour(&self.writer());
         if !self.is_worthwhile(&tour) {
             return None;

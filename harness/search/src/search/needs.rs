@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use faultline_spec::workload::REST;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -26,7 +27,7 @@ struct Need {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Role {
-    /// A fault of this kind, as workloads name it.
+    /// A fault of this kind, as workloads name it, or a rest of the clients.
     Fault(String),
     /// The file operation at which a fault begins.
     CrashPoint,
@@ -63,6 +64,10 @@ impl Needs {
             let faults = faults.filter_map(Value::as_object).flatten();
             for (kind, fault) in faults.filter(|(kind, _)| *kind != "weight") {
                 needs.insert(Need { text: describe(kind, fault), role: Role::Fault(kind.clone()) });
+            }
+
+            if step[REST].is_string() {
+                needs.insert(Need::from(REST.to_string()));
             }
 
             let trigger = &step["on"]["file"];

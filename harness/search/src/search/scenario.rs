@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use faultline_spec::workload::{Layout, duration_words};
+use faultline_spec::workload::{Layout, REST, duration_words};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -17,6 +17,8 @@ pub(super) const VICTIM: &str = "$victim";
 pub(super) const ABSENCES: [&str; 3] = ["partition", "kill", "pause"];
 /// An action has nothing to heal, so it needs no time.
 pub(super) const INSTANT: Duration = Duration::from_millis(1);
+/// How long clients rest. Servers commonly begin their idle work after one to three seconds.
+pub(super) const REST_TIME: Duration = Duration::from_secs(5);
 /// So many acknowledged writes put an absent node behind, and show that a cluster serves.
 const WRITES: u32 = 10;
 
@@ -30,6 +32,7 @@ pub(super) enum Family {
     Random,
     NewCluster,
     Crash,
+    Rest,
     Disk,
     Hook,
     CrashPoint,
@@ -62,6 +65,7 @@ impl Family {
             Self::Random => ("random combinations", 107.0),
             Self::NewCluster => ("new cluster", 1.0),
             Self::Crash => ("crashes", 6.0),
+            Self::Rest => ("rests", 5.0),
             Self::Disk => ("disks", 15.0),
             Self::Hook => ("hooks", 5.0),
             Self::CrashPoint => ("crash points", 30.0),
@@ -74,10 +78,15 @@ impl Family {
         }
     }
 
+    /// Whether its faults test a client rather than the servers.
+    pub(super) fn loses_responses(self) -> bool {
+        matches!(self, Self::Commit | Self::Response)
+    }
+
     /// Whether its scenarios make sense with any failover time.
     pub(super) fn is_simple(self) -> bool {
-        use Family::{Commit, Crash, Disk, Hook, NewCluster};
-        matches!(self, Commit | NewCluster | Crash | Disk | Hook)
+        use Family::{Commit, Crash, Disk, Hook, NewCluster, Rest};
+        matches!(self, Commit | NewCluster | Crash | Rest | Disk | Hook)
     }
 
     /// Whether each scenario needs its own cluster, because it changes one permanently or needs a
@@ -129,7 +138,8 @@ impl Scenario {
 
     /// Adds up its steps that have a length. No shorter `duration` is valid.
     pub(super) fn length_max(&self) -> Duration {
-        let lengths = self.steps.iter().flat_map(|step| [&step["for"], &step["wait"]]);
+        let lengths =
+            self.steps.iter().flat_map(|step| ["for", "wait", REST].map(|key| &step[key]));
         lengths.filter_map(|length| humantime::parse_duration(length.as_str()?).ok()).sum()
     }
 
@@ -409,6 +419,11 @@ pub(super) fn heal(node: &str) -> Vec<Value> {
 
 pub(super) fn wait(time: Duration) -> Vec<Value> {
     vec![json!({ "wait": duration_words(time) })]
+}
+
+/// Returns the step in which clients send nothing.
+pub(super) fn rest() -> Vec<Value> {
+    vec![json!({ REST: duration_words(REST_TIME) })]
 }
 
 pub(super) fn await_event(event: Value, limit: Duration) -> Vec<Value> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use faultline_os::processes::{fingerprint, sha256};
 use faultline_spec::shipped::BuiltIn;
-use faultline_spec::workload::{Layout, Workload};
+use faultline_spec::workload::{Layout, REST, Workload};
 use faultline_spec::yaml::{self, Setting};
 use faultline_systems::load::check_text;
 use faultline_systems::system_file::file::SystemFile;
@@ -94,6 +94,9 @@ impl Subject {
             let why = "`links: loopback` has no network faults (see `faultline doctor`)";
             let faults = ["partition", "packets", "connections", "responses", "messages"];
             subject.omitted.extend(faults.map(|fault| (fault.into(), why.into())));
+        }
+        if !subject.clients.iter().any(Client::can_rest) {
+            subject.omitted.insert(REST.into(), "test commands cannot be paused".into());
         }
         for place in 0..subject.sizes.len() {
             let setup = subject.default_setup().with(NODES, subject.sizes[place].0);
@@ -196,6 +199,13 @@ impl Subject {
     /// Whether a client is a program of the user, which may retry.
     pub(super) fn is_program(&self, client: &Client) -> bool {
         self.file.as_ref().is_some_and(|file| file.is_client_program(&client.name))
+    }
+
+    /// Whether the servers are those of a built-in system, and all clients are the user's programs.
+    /// The clients are then under test.
+    pub(super) fn has_built_in_store(&self) -> bool {
+        self.file.as_ref().is_some_and(SystemFile::extends_built_in)
+            && self.clients.iter().all(|client| self.is_program(client))
     }
 
     pub(super) fn has_operator(&self) -> bool {

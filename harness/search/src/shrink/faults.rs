@@ -1,5 +1,6 @@
 //! Removes faults from the rules of a workload, for `faultline shrink` and for a search.
 
+use faultline_spec::workload::REST;
 use serde_json::{Value, json};
 
 use super::simpler::shorter_lists;
@@ -26,7 +27,9 @@ pub(crate) fn with_waits(rule: &Value, kind: &str) -> Option<Value> {
     for step in list(&rule["sequence"]) {
         let mut faults = FAULT_KEYS.iter().flat_map(|key| list(&step[key]));
         let has_kind = faults.any(|fault| fault[kind].is_object());
-        if !has_kind {
+        if kind == REST && is_rest(step) {
+            steps.push(json!({ "wait": step[REST] }));
+        } else if !has_kind {
             steps.push(step.clone());
         } else if let Some(time) = step.get("for") {
             steps.push(json!({ "wait": time }));
@@ -80,8 +83,13 @@ fn smaller_rules(rule: &Value) -> Vec<Value> {
     sequences.into_iter().map(|steps| with_key(rule, "sequence", tidy(steps).into())).collect()
 }
 
+/// Whether a step has faults, or is a rest. Either can be what a violation needs.
 pub(super) fn has_faults(step: &Value) -> bool {
-    FAULT_KEYS.iter().any(|key| step[key].is_array())
+    is_rest(step) || FAULT_KEYS.iter().any(|key| step[key].is_array())
+}
+
+fn is_rest(step: &Value) -> bool {
+    step[REST].is_string()
 }
 
 /// Removes each `heal` that has nothing to heal, and each name that no step uses.

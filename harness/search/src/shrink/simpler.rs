@@ -12,8 +12,9 @@ use super::faults::fewer_faults;
 
 /// Keys whose numbers are sizes: smaller is simpler. Of others, such as the fraction of lost
 /// packets, that is not known.
-const SIZES: [&str; 11] = [
-    "at", "count", "duration", "every", "for", "keys", "members", "nodes", "rate", "times", "wait",
+const SIZES: [&str; 12] = [
+    "at", "count", "duration", "every", "for", "keys", "members", "nodes", "rate", "rest", "times",
+    "wait",
 ];
 /// Targets that depend on chance, or name several nodes.
 const VAGUE_TARGETS: [&str; 7] =

@@ -5,13 +5,14 @@
 use std::time::Duration;
 
 use faultline_base::random::{Random, stream};
+use faultline_spec::workload::REST;
 use faultline_spec::yaml::in_line;
 use serde_json::{Value, json};
 
 use super::pool::{Effect, Entry, Pool};
 use crate::search::job::Jobs;
 use crate::search::scenario::{
-    Family, INSTANT, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, timed, wait,
+    Family, INSTANT, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, rest, timed, wait,
 };
 
 /// The names of the voters. The first one leads when the scenario begins.
@@ -22,6 +23,8 @@ const ATTEMPTS_MAX: usize = 30;
 const FAULT_TIME_MIN: Duration = Duration::from_millis(500);
 /// The probability that the cluster is chosen at random, instead of being the first one.
 const ANY_CLUSTER_PROBABILITY: f64 = 0.25;
+/// A rest takes longer than most scenarios, so it is chosen less often than the other waits.
+const REST_PROBABILITY: f64 = 0.5;
 /// How much each active fault adds to the probability that a move is a heal.
 const HEAL_PROBABILITY_PER_FAULT: f64 = 0.35;
 
@@ -202,6 +205,9 @@ impl<'a> Combination<'a> {
             (5..8, ..) => ("some writes".into(), until(2.0, json!({ "served": { "writes": 5 } }))),
             (8, ..) => ("many writes".into(), until(3.0, json!({ "served": { "writes": 100 } }))),
             (9, ..) => ("long".into(), writer.wait(1.5)),
+            (10, ..) if writer.subject.allows(REST) && random.chance(REST_PROBABILITY) => {
+                ("a rest of the clients".into(), rest())
+            }
             _ => ("a moment".into(), writer.wait(0.2)),
         };
         self.add(format!("wait for {words}"), steps);

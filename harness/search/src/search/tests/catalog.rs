@@ -1,6 +1,7 @@
 //! The scenarios of the built-in systems, and the order in which they are chosen.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
 use faultline_spec::workload::{RequestKind, RequestPurpose};
@@ -226,7 +227,9 @@ fn every_family_gets_a_cluster_before_any_gets_two() {
 
 #[test]
 fn victim_is_restarted_unless_its_cluster_ends() {
-    let has_victim = |it: &&Scenario| !it.needs.has("responses") && !it.family.runs_alone();
+    let has_victim = |it: &&Scenario| {
+        !it.needs.has("responses") && !it.family.runs_alone() && it.name != "clients rest"
+    };
     for scenario in catalog(&subject("etcd")).iter().filter(has_victim).filter(|it| !it.is_last) {
         let stops = |step: &Value| {
             let nodes =
@@ -272,4 +275,32 @@ fn family_that_was_not_reached_gets_a_second_cluster_first() {
     let families = BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family)).len();
     let jobs = explore(&subject, families + 4, |job| job.purpose == failing);
     assert_eq!(jobs.iter().filter(|job| job.purpose == failing).count(), 2);
+}
+
+/// Loads a system file whose one client is the user's program, on a built-in store.
+fn library(directory: &Path, client: &str) -> Subject {
+    let path = directory.join("library.yaml");
+    let text =
+        format!("extends: postgres\nclients: {{ {client}: {{ stdio: {{ program: cat }} }} }}\n");
+    std::fs::write(&path, text + "search: { nodes: [1] }\n").unwrap();
+    subject(path.to_str().unwrap())
+}
+
+#[test]
+fn lock_library_loses_the_responses_to_any_request_and_to_each_kind() {
+    let directory = tempfile::tempdir().unwrap();
+    let subject = library(directory.path(), "lock");
+    let of_lock = |(_, kind): (String, RequestKind)| ("lock".to_string(), kind);
+    let all = scenarios(&subject, &timing(), None, &requests().into_iter().map(of_lock).collect());
+    let count = |words: &str| all.iter().filter(|it| it.name.ends_with(words)).count();
+    assert_eq!((count("any request of clients"), count("POST of clients")), (4, 6));
+}
+
+#[test]
+fn search_of_a_library_spends_most_clusters_on_its_responses() {
+    let directory = tempfile::tempdir().unwrap();
+    let jobs = explore(&library(directory.path(), "register"), 10, |_| false);
+    let on_store = jobs.iter().filter(|job| !job.scenarios[0].family.loses_responses()).count();
+    assert!((1..=3).contains(&on_store), "{on_store}");
+    assert!(jobs[0].scenarios[0].name.contains("any request"), "{}", jobs[0].scenarios[0].name);
 }

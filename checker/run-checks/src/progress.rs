@@ -25,7 +25,7 @@ use checker_timeline::demands::{Demands, ProgressOf};
 use checker_timeline::host::Host;
 use checker_timeline::leaders::Leaders;
 use checker_timeline::operator;
-use checker_timeline::pauses::{rests, writes_held};
+use checker_timeline::pauses::{paused, rests, writes_held};
 use checker_timeline::service::success_times;
 use checker_timeline::shard_leaders::ShardLeaders;
 use serde::{Deserialize, Serialize};
@@ -174,8 +174,6 @@ fn stalls<'a>(
         let held = writes_held(history);
         times.extend([held.start, held.end]);
     }
-    let rests = rests(history);
-    times.extend(rests.iter().flat_map(|rest| [rest.start, rest.end]));
     times.sort_unstable();
     times.dedup();
 
@@ -190,7 +188,6 @@ fn stalls<'a>(
         stretches.iter().map(|stretch| overlap(pair, stretch))
     });
     let mut stalls: Vec<_> = all.filter(|stall| stall.from < stall.to).collect();
-    stalls.retain(|stall| !rests.iter().any(|rest| rest.contains(&stall.from)));
 
     let asked = Asked::of(history, goal);
     // Silence begins when a client asks, not with the last success.
@@ -200,6 +197,12 @@ fn stalls<'a>(
             since = since.min(stall.from + asked.time_to_reach_leaders(stall));
         }
         stall.from = since.clamp(stall.from, stall.to);
+    }
+
+    // Nobody asks in a rest, so it shortens a stall as it does a gap.
+    let rests = rests(history);
+    for stall in &mut stalls {
+        stall.from += paused(&rests, &(stall.from..stall.to));
     }
 
     // Stretches overlap, so one outage can give several stalls. Keep the longest of them.

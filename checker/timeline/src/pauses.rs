@@ -23,19 +23,16 @@ pub fn rests(history: &History) -> Vec<Range<u64>> {
     Note::RestStarted.lines(history).zip(ends).map(|(start, end)| start.time..end).collect()
 }
 
-/// Lists the times in which clients were not allowed to write. They may overlap.
+/// Lists the times in which clients were not allowed to write, without overlaps.
 pub fn without_writes(history: &History) -> Vec<Range<u64>> {
-    let mut times = rests(history);
-    times.push(writes_held(history));
-    times
+    united(rests(history).into_iter().chain([writes_held(history)]))
 }
 
-/// Returns how much of a time falls into pauses.
+/// Returns how much of a time falls into pauses that do not overlap.
 pub fn paused(pauses: &[Range<u64>], time: &Range<u64>) -> u64 {
     let overlap =
         |pause: &Range<u64>| time.end.min(pause.end).saturating_sub(time.start.max(pause.start));
-    let sum = pauses.iter().map(overlap).fold(0, u64::saturating_add);
-    sum.min(time.end.saturating_sub(time.start))
+    pauses.iter().map(overlap).fold(0, u64::saturating_add).min(time.end.saturating_sub(time.start))
 }
 
 /// Lists the times in which no test command used the network, in order.
@@ -46,4 +43,18 @@ pub fn idle_clients(history: &History) -> impl Iterator<Item = Range<u64>> {
 fn spans(history: &History, f: &'static str) -> impl Iterator<Item = Range<u64>> {
     let lines = history.nemesis().iter().filter(move |line| line.f == f);
     lines.filter_map(|line| Some(line.value["from"].as_u64()?..line.time))
+}
+
+/// Sorts times, and joins those that overlap.
+pub(crate) fn united(times: impl Iterator<Item = Range<u64>>) -> Vec<Range<u64>> {
+    let mut times = Vec::from_iter(times);
+    times.sort_unstable_by_key(|time| time.start);
+    let mut united: Vec<Range<u64>> = Vec::new();
+    for time in times {
+        match united.last_mut() {
+            Some(last) if time.start <= last.end => last.end = last.end.max(time.end),
+            _ => united.push(time),
+        }
+    }
+    united
 }

@@ -54,8 +54,8 @@ const LOST_FETCHES: &str = "
 system: { file: system.yaml, nodes: 1 }
 clients: { count: 4, rate: 20/s, timeout: 10s }
 workload: { kind: broker, keys: 1, mix: { publish: 2, receive: 1 } }
-duration: 4s
-faults: [{ at: 2s, for: 2s, all_of: [responses: { request: '^POST /fetch' }] }]
+duration: 3s
+faults: [{ at: 1s, for: 1500ms, all_of: [responses: { request: '^POST /fetch' }] }]
 expect: { redelivers_within: 4s }
 ";
 

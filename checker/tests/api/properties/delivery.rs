@@ -382,16 +382,15 @@ fn ack_that_counts_no_message_has_no_effect() {
 
 #[test]
 fn message_that_comes_only_after_the_old_consumers_were_closed_is_stuck() {
-    let verdict = |old_consumers: &str| {
+    // The old consumers get message 7, and a new one gets message 8.
+    let verdict = |[first, second]: [&str; 2], old_consumers: &str| {
         let text = format!(
-            r#"nemesis info phase {{"phase":"drive"}}; {}{}{}
+            r#"nemesis info phase {{"phase":"drive"}}; 5 invoke receive; 5 info receive; {}{}
                nemesis info phase {{"phase":"final-reads"}}; {old_consumers}
-               nemesis info consumers-replaced; {}{}"#,
-            publish(1, "7"),
-            publish(1, "8"),
+               nemesis info consumers-replaced; {}"#,
+            publish(1, first) + &publish(1, second),
             receive(2, "[1,7]") + &ack(2, "1"),
-            receive(3, "[2,8]"),
-            ack(3, "2"),
+            receive(3, "[2,8]") + &ack(3, "2"),
         );
         let report = evaluate(Guarantee::AtLeastOnce, &text);
         let summaries = report.violations.iter().map(|it| it.summary.clone());
@@ -399,10 +398,13 @@ fn message_that_comes_only_after_the_old_consumers_were_closed_is_stuck() {
     };
     let empty = receive(2, "null");
     let stuck = vec!["message 8 was stuck with a live consumer".to_string()];
-    assert_eq!(verdict(&format!("{empty} later; {empty}")), (Verdict::Invalid, stuck));
+    let long = format!("{empty} later; {empty}");
+    assert_eq!(verdict(["8", "7"], &long), (Verdict::Invalid, stuck));
+    // No later message has overtaken it.
+    assert_eq!(verdict(["7", "8"], &long).0, Verdict::Valid);
 
     // The queue was empty for less than the limit, at all or since a receive of unknown outcome.
-    assert_eq!(verdict(&empty.repeat(2)).0, Verdict::Valid);
+    assert_eq!(verdict(["8", "7"], &empty.repeat(2)).0, Verdict::Valid);
     let unknown = "4 invoke receive; 4 info receive;";
-    assert_eq!(verdict(&format!("{empty} later; {unknown} {empty}")).0, Verdict::Valid);
+    assert_eq!(verdict(["8", "7"], &format!("{empty} later; {unknown} {empty}")).0, Verdict::Valid);
 }

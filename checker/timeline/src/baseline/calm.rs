@@ -6,6 +6,7 @@ use std::ops::Range;
 use super::shortfall::Shortfall;
 use super::{MEMORY, RATE_PERIOD, SECOND, SUCCESSES_MIN, Throughput};
 use crate::host::Host;
+use crate::pauses::united;
 
 /// A system must serve as before for so long at least.
 const PROOF_MIN: u64 = SECOND;
@@ -236,20 +237,6 @@ impl Calm {
         }
         needed.max(PROOF_MIN)
     }
-}
-
-/// Sorts times, and joins those that overlap.
-fn united(times: impl Iterator<Item = Range<u64>>) -> Vec<Range<u64>> {
-    let mut times = Vec::from_iter(times);
-    times.sort_unstable_by_key(|time| time.start);
-    let mut united: Vec<Range<u64>> = Vec::new();
-    for time in times {
-        match united.last_mut() {
-            Some(last) if time.start <= last.end => last.end = last.end.max(time.end),
-            _ => united.push(time),
-        }
-    }
-    united
 }
 
 /// Returns how much some times cover of the `period` that ends with the last of them.

@@ -61,6 +61,11 @@ impl Situation {
         self.are_clients_at_work && !self.do_clients_rest && self.temporary_faults.is_empty()
     }
 
+    /// Whether only a rest of the clients keeps it from being free of faults.
+    pub(super) fn only_rests(&self) -> bool {
+        self.are_clients_at_work && self.do_clients_rest && self.temporary_faults.is_empty()
+    }
+
     pub(super) fn has_permanent_fault(&self) -> bool {
         !self.permanent_faults.is_empty()
     }

@@ -72,8 +72,9 @@ impl Tracker {
     pub fn note(&mut self, line: &Event) {
         self.advance(line.time);
         let down_before = self.situation.down.clone();
+        let was_rest = self.situation.only_rests();
         let Some(change) = self.situation.note(line) else { return };
-        let was_calm = self.end_calm(line.time);
+        let was_calm = self.end_calm(line.time) || was_rest;
 
         match change {
             // The system is another one from now on, so it needs a baseline of its own.

@@ -148,7 +148,7 @@ impl Chooser<'_> {
 
     /// Whether a family injects its faults into a store that is not what the user tests.
     fn tests_only_store(&self, family: Family) -> bool {
-        self.jobs.subject.has_built_in_store() && !family.loses_responses()
+        self.jobs.subject.has_built_in_store && !family.loses_responses()
     }
 
     /// Returns how long a cluster should live. Every family should have had its turn after a third

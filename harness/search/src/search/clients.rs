@@ -59,9 +59,10 @@ impl Client {
         ["lock", "lease"].contains(&self.name.as_str())
     }
 
-    /// Whether a step with `rest` can pause it.
+    /// Whether the search lets it rest. Test commands cannot be paused, and a lock may expire while
+    /// its holder rests.
     pub(super) fn can_rest(&self) -> bool {
-        self.name != "commands"
+        !["commands", "lock"].contains(&self.name.as_str())
     }
 
     /// Whether its writes can be recognised on disk.

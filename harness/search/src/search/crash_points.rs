@@ -61,7 +61,7 @@ pub(super) fn inject_at(writer: &Writer<'_>, file: &Value, fault: &Value) -> Vec
     step
 }
 
-/// Returns the points of the phases that this cluster has, each with the steps that enter its phase.
+/// Returns the points of this cluster's phases, each with the steps that enter its phase.
 pub(super) fn with_entries<'a>(
     writer: &Writer<'_>,
     points: &'a [CrashPoint],

@@ -81,7 +81,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     if points.is_some_and(never_syncs) {
         all.push("most faults on `fsync`: no node synced while the search learned".into());
     }
-    if subject.has_built_in_store() {
+    if subject.has_built_in_store {
         all.push(
             "crash points, and most other faults of the store: your client is under test".into(),
         );

@@ -147,7 +147,7 @@ impl Jobs<'_> {
             return None;
         }
         // Crash points would only test the store.
-        if self.subject.has_built_in_store() {
+        if self.subject.has_built_in_store {
             return None;
         }
         let tour = crash_points::tour(&self.writer());

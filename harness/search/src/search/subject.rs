@@ -44,6 +44,9 @@ pub struct Subject {
     pub(super) sizes: Vec<(u32, Layout)>,
     /// The clients, the most sensitive one first.
     pub(super) clients: Vec<Client>,
+    /// Whether the nodes are those of a built-in system, and all clients are the user's programs
+    /// that may lose responses. The clients are then under test.
+    pub(super) has_built_in_store: bool,
     /// The values that runs may choose, by their key in a workload. The first one is the default,
     /// and null omits the key.
     pub(super) options: BTreeMap<String, Vec<Value>>,
@@ -80,6 +83,7 @@ impl Subject {
             overrides,
             sizes: Vec::new(),
             clients: Vec::new(),
+            has_built_in_store: false,
             options: BTreeMap::new(),
             omitted,
         };
@@ -95,8 +99,13 @@ impl Subject {
             let faults = ["partition", "packets", "connections", "responses", "messages"];
             subject.omitted.extend(faults.map(|fault| (fault.into(), why.into())));
         }
+        subject.has_built_in_store = subject.allows("responses")
+            && subject.file.as_ref().is_some_and(SystemFile::has_built_in_nodes)
+            && subject.clients.iter().all(|client| subject.is_program(client));
         if !subject.clients.iter().any(Client::can_rest) {
-            subject.omitted.insert(REST.into(), "test commands cannot be paused".into());
+            subject
+                .omitted
+                .insert(REST.into(), "test commands and holders of locks do not rest".into());
         }
         for place in 0..subject.sizes.len() {
             let setup = subject.default_setup().with(NODES, subject.sizes[place].0);
@@ -199,13 +208,6 @@ impl Subject {
     /// Whether a client is a program of the user, which may retry.
     pub(super) fn is_program(&self, client: &Client) -> bool {
         self.file.as_ref().is_some_and(|file| file.is_client_program(&client.name))
-    }
-
-    /// Whether the servers are those of a built-in system, and all clients are the user's programs.
-    /// The clients are then under test.
-    pub(super) fn has_built_in_store(&self) -> bool {
-        self.file.as_ref().is_some_and(SystemFile::extends_built_in)
-            && self.clients.iter().all(|client| self.is_program(client))
     }
 
     pub(super) fn has_operator(&self) -> bool {

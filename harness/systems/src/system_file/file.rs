@@ -313,9 +313,9 @@ impl SystemFile {
         Ok(Self { assets: system.assets, ..file })
     }
 
-    /// Whether it takes the sections that it lacks from a built-in system.
-    pub fn extends_built_in(&self) -> bool {
-        self.extends.is_some()
+    /// Whether it extends a built-in system, and runs the nodes of that.
+    pub fn has_built_in_nodes(&self) -> bool {
+        self.extends.as_ref().is_some_and(|base| extends::has_nodes_of(&self.text, base))
     }
 
     /// Parses the text of a system file. `path` is used in messages.

@@ -157,8 +157,10 @@ impl FaultSpec for Responses {
 
 /// Whether a text may be the name of an HTTP request, such as `POST /items[]`.
 fn is_http_name(text: &str) -> bool {
-    let Some((method, _path)) = text.split_once(" /") else { return false };
-    !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase())
+    let Some((method, path)) = text.split_once(" /") else { return false };
+    // A URL has these characters only in encoded form, so they mean a pattern.
+    let is_pattern = path.contains(['|', '\\']);
+    !is_pattern && !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase())
 }
 
 impl Positions {

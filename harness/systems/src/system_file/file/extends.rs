@@ -32,6 +32,15 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     Ok(if is_valid { appended } else { yaml(&all.into()) })
 }
 
+/// Whether a completed text describes its nodes as a built-in system does.
+pub(super) fn has_nodes_of(text: &str, base: &str) -> bool {
+    let nodes = |text: &str| {
+        let sections = serde_yaml::from_str::<Mapping>(text).ok()?;
+        Some(["node", "roles"].map(|key| sections.get(key).cloned()))
+    };
+    BuiltIn::find(base).is_some_and(|system| nodes(system.text) == nodes(text))
+}
+
 /// Removes the clients that are replaced from `search`, which would otherwise be invalid.
 fn forget_replaced_clients(inherited: &mut Mapping, own: &Value) {
     let clients = inherited.get("clients").cloned().unwrap_or_default();

@@ -154,6 +154,8 @@ impl Goal {
 struct Stall<'a> {
     from: u64,
     to: u64,
+    /// How much of that time the clients rested.
+    rested: u64,
     stretch: &'a HealthyStretch,
     goal: &'a Goal,
 }
@@ -180,6 +182,7 @@ fn stalls<'a>(
     let overlap = |pair: &[u64], stretch: &'a HealthyStretch| Stall {
         from: stretch.from.max(pair[0]),
         to: stretch.to.min(pair[1]),
+        rested: 0,
         stretch,
         goal,
     };
@@ -199,10 +202,10 @@ fn stalls<'a>(
         stall.from = since.clamp(stall.from, stall.to);
     }
 
-    // Nobody asks in a rest, so it shortens a stall as it does a gap.
+    // Nobody asks in a rest, so that time does not count.
     let rests = rests(history);
     for stall in &mut stalls {
-        stall.from += paused(&rests, &(stall.from..stall.to));
+        stall.rested = paused(&rests, &(stall.from..stall.to));
     }
 
     // Stretches overlap, so one outage can give several stalls. Keep the longest of them.
@@ -317,7 +320,7 @@ fn first_since(times: &[u64], from: u64) -> Option<u64> {
 
 impl Stall<'_> {
     fn length(&self) -> u64 {
-        self.to - self.from
+        self.to - self.from - self.rested
     }
 
     fn violation(&self, history: &History, within: u64) -> Violation {
@@ -349,8 +352,9 @@ impl Stall<'_> {
                     seconds(self.stretch.to)
                 ),
                 format!(
-                    "Clients began {} operations from {from} to {to}; none succeeded.",
-                    asked.len()
+                    "Clients began {} {} from {from} to {to}; none succeeded.",
+                    asked.len(),
+                    if self.goal.needs_writes() { "writes" } else { "operations" }
                 ),
             ],
             operations: evidence(asked.first().into_iter().chain(asked.last()).copied().collect()),

@@ -125,8 +125,11 @@ fn was_applied(hit: &HitOperation<'_>) -> bool {
     FaultLine::of(hit.loss).is_error() != Some(true)
 }
 
+/// Whether an operation may change the system. Some store no value, and yet take something away.
 fn may_write(hit: &HitOperation<'_>) -> bool {
-    Access::in_run(hit.operation.f(), hit.operation.key().is_some()).may_write()
+    let f = hit.operation.f();
+    let takes_away = matches!(f, "release" | "receive" | "ack" | "dequeue");
+    takes_away || Access::in_run(f, hit.operation.key().is_some()).may_write()
 }
 
 /// Returns one step for the lost response, and one for what the client did then.

@@ -260,5 +260,5 @@ fn describe_roles(roles: &BTreeMap<&str, Role>) -> Option<String> {
 fn describe_line(line: &Message) -> String {
     let nodes = Vec::from_iter(line.nodes.iter().map(|node| name(node))).join(", ");
     let example = printable(&line.example);
-    format!("{nodes} logged {} times, and never while the system served: {example}", line.count)
+    format!("{nodes} logged {} such lines, and none while the system served: {example}", line.count)
 }

@@ -148,7 +148,7 @@ fn signature_has_what_healthy_nodes_repeat_only_during_outages() {
         steps[2..],
         [
             "Of the healthy nodes, n2, n3 did not claim to lead.",
-            "n3 logged 14 times, and never while the system served: 12:00:80 no lease from n1",
+            "n3 logged 14 such lines, and none while the system served: 12:00:80 no lease from n1",
         ]
     );
 }

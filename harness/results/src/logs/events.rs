@@ -79,6 +79,10 @@ fn describe_note(event: &history::Event) -> Option<(&'static str, String)> {
             "client",
             format!("{node} responded{status} to {} of process {process}", request.name()?),
         ))
+    } else if Note::RestStarted.is(event) {
+        Some(("client", "the clients rest".into()))
+    } else if Note::RestEnded.is(event) {
+        Some(("client", "the clients go on".into()))
     } else if Note::Unsupported.is(event) {
         Some(("refused", format!("{node} used {what}")))
     } else if Note::NotReady.is(event) || Note::Problem.is(event) {

@@ -9,6 +9,7 @@
 //! so the old consumers stay until every message has been delivered once.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -38,6 +39,8 @@ struct Drain {
     deadline: Deadline,
     queues: Vec<Mutex<Queue>>,
     progress: Arc<Mutex<DrainProgress>>,
+    /// Whether the outcome of any take was unknown.
+    has_unknown_take: AtomicBool,
 }
 
 /// A queue that is being drained.
@@ -110,7 +113,9 @@ impl ClientPool {
             let undelivered = self.undelivered.clone();
             let stop = stop.clone();
             draining.spawn(async move {
-                let is_done = || stop.is_cancelled() || undelivered.is_empty();
+                // A broken consumer proves nothing, and would keep the queue from being drained.
+                let is_done =
+                    || stop.is_cancelled() || undelivered.is_empty() || drain.has_unknown_take();
                 drain.empty(&mut client, sources, is_done).await;
                 client
             });
@@ -118,7 +123,8 @@ impl ClientPool {
 
         // No consumer is closed while another one still asks.
         let consumers = draining.join_all().await;
-        let has_asked_all = !stop.is_cancelled() && !drain.deadline.has_passed();
+        let has_asked_all =
+            !stop.is_cancelled() && !drain.deadline.has_passed() && !drain.has_unknown_take();
         if has_asked_all {
             self.recorder.record(Line::note(Note::ConsumersReplaced, FaultLine::default()));
         }
@@ -189,7 +195,11 @@ impl Drain {
         *locked(&progress) = DrainProgress { queues: queues.len(), ..DrainProgress::default() };
         let quiet_time = slow.deadline(workload.quiet_time());
         let deadline = slow.deadline(workload.drains_within());
-        Self { quiet_time, deadline, queues, progress }
+        Self { quiet_time, deadline, queues, progress, has_unknown_take: AtomicBool::new(false) }
+    }
+
+    fn has_unknown_take(&self) -> bool {
+        self.has_unknown_take.load(Ordering::Relaxed)
     }
 
     /// Lets a client empty its own queues.
@@ -226,6 +236,7 @@ impl Drain {
 
     /// Notes what a client found, which asked at this moment. Returns whether it took an element.
     fn note(&self, place: usize, asked: Instant, outcome: &Outcome) -> bool {
+        self.has_unknown_take.fetch_or(outcome.event_type == EventType::Info, Ordering::Relaxed);
         let mut queue = locked(&self.queues[place]);
         let was_drained = queue.is_drained;
         let is_taken = queue.note(asked, outcome, self.quiet_time.length());

@@ -256,7 +256,7 @@ mod tests {
         // ZooKeeper also begins with a length.
         (b"\0\0\0\x0f\0\x01\0\x02\0\0\0\x04\0\0\0\x02/a\0", "getData", "getData: Read"),
         (b"\x17\x03\x03\0\x20secret", "an encrypted request", "encrypted requests: Write"),
-        (b"Q\0\0\0\x1cINSERT VALUES ('commit')\0", "INSERT", "INSERT: Write"),
+        (b"Q\0\0\0\x1dINSERT VALUES ('commit')\0", "INSERT", "INSERT: Write"),
     ];
 
     #[test]

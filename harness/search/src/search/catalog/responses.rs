@@ -18,8 +18,9 @@ const LOSS_TIME_MAX: Duration = Duration::from_secs(10);
 const LOST_FRACTION: &str = "40%";
 /// An operation may need ten responses in a row.
 const LOST_FRACTION_OF_ALL: &str = "15%";
-/// The scenarios that hit any request begin before those of single kinds.
-const ANY_REQUEST_WEIGHT: f64 = 1.5;
+/// The first commits come before the scenarios that hit any request. Those seldom hit a commit if
+/// an operation has many requests, and their findings have more lost responses to read through.
+const ANY_REQUEST_WEIGHT: f64 = 0.45;
 /// Of a protocol that cannot be read, each of so many requests is hit in turn, each for so long.
 const POSITIONS: u64 = 8;
 const POSITION_TIME: Duration = Duration::from_secs(1);

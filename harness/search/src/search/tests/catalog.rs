@@ -301,6 +301,8 @@ fn search_of_a_library_spends_most_clusters_on_its_responses() {
     let directory = tempfile::tempdir().unwrap();
     let jobs = explore(&library(directory.path(), "register"), 10, |_| false);
     let on_store = jobs.iter().filter(|job| !job.scenarios[0].family.loses_responses()).count();
-    assert!((1..=3).contains(&on_store), "{on_store}");
-    assert!(jobs[0].scenarios[0].name.contains("any request"), "{}", jobs[0].scenarios[0].name);
+    assert!((1..5).contains(&on_store), "{on_store}");
+    let first = &jobs[0].scenarios;
+    assert!(first[0].name.contains("POST"), "{}", first[0].name);
+    assert!(first.iter().any(|it| it.name.contains("any request")));
 }

@@ -96,7 +96,8 @@ impl Validation<'_> {
         let pauses_commands = step.is_rest && self.workload.workload.suite().is_some();
         self.require(!pauses_commands, &length_key, "test commands cannot be paused");
         let zero = step.lasts == Lasts::For(Duration::ZERO);
-        self.require(!zero, &length_key, "a fault of length zero does nothing");
+        let what = if step.is_rest { "a rest" } else { "a fault" };
+        self.require(!zero, &length_key, format!("{what} of length zero does nothing"));
         let stays = step.lasts == Lasts::Ever && self.workload.workload.is_eventual();
         let message = "eventually consistent objects can be checked only after all nodes \
              rejoin, because a node that stays down may hold the only copy of a write";

@@ -23,7 +23,7 @@ use checker_timeline::faults::until_healed;
 use checker_timeline::gaps::{Gap, GapTracker, steps};
 use checker_timeline::host::{Exemption, Host};
 use checker_timeline::last_reads::before_final_reads;
-use checker_timeline::pauses::{rests, without_writes};
+use checker_timeline::pauses::{paused, rests, without_writes};
 use serde_json::{Map, Value, json};
 
 /// Name of the check.
@@ -358,6 +358,9 @@ struct Recovery {
     ended: u64,
     /// The time until the first success of an operation that began after the fault, if any.
     after: Option<u64>,
+    /// The time that `after` leaves out, or that has passed without a success, because the clients
+    /// rested.
+    rested: u64,
     /// Whether any operation began after it.
     asked: bool,
 }
@@ -377,14 +380,17 @@ fn recoveries(history: &History) -> Vec<Recovery> {
         first[place] = end.min(first[place + 1]);
     }
 
+    let rests = rests(history);
     let recovery = |fault: FaultReport| {
         let ended = fault.ended?;
         let place = operations.partition_point(|o| history.time(o.invoked as usize) < ended);
-        let after = match first[place] {
+        let served = match first[place] {
             NEVER => None,
-            success => Some(history.time(success as usize) - ended),
+            success => Some(history.time(success as usize)),
         };
-        Some(Recovery { fault, ended, after, asked: place < operations.len() })
+        let rested = paused(&rests, &(ended..served.unwrap_or_else(|| end_time(history))));
+        let after = served.map(|served| served - ended - rested);
+        Some(Recovery { fault, ended, after, rested, asked: place < operations.len() })
     };
     faults.into_iter().filter_map(recovery).collect()
 }
@@ -392,7 +398,7 @@ fn recoveries(history: &History) -> Vec<Recovery> {
 impl Recovery {
     /// When something succeeded again, or the history ended.
     fn served(&self, history: &History) -> u64 {
-        self.after.map_or_else(|| end_time(history), |after| self.ended + after)
+        self.after.map_or_else(|| end_time(history), |after| self.ended + self.rested + after)
     }
 
     /// Whether the system recovered in time, or why that is unknown.
@@ -402,7 +408,7 @@ impl Recovery {
         match self.after {
             Some(after) => Ok(after <= limit),
             None if !self.asked => Err(format!("no operation began after {id}")),
-            None if end - self.ended <= limit => {
+            None if end - self.ended - self.rested <= limit => {
                 Err(format!("the history ends {} after {id}", duration(end - self.ended)))
             }
             None => Ok(false),

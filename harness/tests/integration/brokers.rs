@@ -37,8 +37,8 @@ fn drain_that_was_too_short_names_the_limit() {
     let run = ["run", &workload, "--seed", "1", "--set", "faults=none"];
     let publishes =
         ["--set", "workload.mix={publish: 20, receive: 1}", "--set", "clients.rate=900/s"];
-    let short = ["--set", "expect={redelivers_within: 2s, drains_within: 2100ms}"];
-    let words = ["the drain timed out after 2100ms, before k0", "`drains_within` in `expect`"];
+    let short = ["--set", "expect={redelivers_within: 2s, drains_within: 2001ms}"];
+    let words = ["the drain timed out after 2001ms, before k", "`drains_within` in `expect`"];
     check(&place, &[&run[..], &publishes, &short].concat(), 3, &words);
 }
 

@@ -199,6 +199,6 @@ fn only_tls_gets_the_advice_that_no_pattern_can_match() {
     send(request)
     subprocess.check_call(['faultline', 'heal'])";
     let Some(place) = with_http(script, 3, &[]) else { return };
-    let has_advice = |fault| place.end_of(fault).to_string().contains("under TLS");
+    let has_advice = |fault| place.end_of(fault).to_string().contains("TLS hides");
     assert_eq!(["r1", "r2"].map(has_advice), [false, true]);
 }

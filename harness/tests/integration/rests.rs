@@ -48,12 +48,12 @@ faults:
   - at: 3s
     sequence:
       - { rest: 2s, next: 1s }
-      - { for: 500ms, all_of: [pause: { node: follower }] }
-      - { wait: 4s }
+      - { for: 2s, all_of: [pause: { node: follower }] }
+      - { wait: 3s }
       - { for: 1s, next: 50ms, all_of: [kill: { node: leader }] }
       - { rest: 20s }
   - { at: 35s, sequence: [rest: 10s] }
-expect: { progress: { within: 5s }, recovers_within: 5s, recovers_to: 50% }
+expect: { progress: { within: 5s }, recovers_within: 5s, recovery_max: 5s, recovers_to: 50% }
 ",
     );
     let run = ["simulate", "rest.yaml", "--seed", "1", "--deny-warnings"];

@@ -131,6 +131,12 @@ impl ClientPool {
         drop(consumers);
     }
 
+    /// Closes the consumers of a run that has had no drain. The PID namespace of the run cannot end
+    /// while their processes are unreaped.
+    pub(crate) fn close_consumers(&self) {
+        locked(&self.consumers).clear();
+    }
+
     fn new_consumer(
         &self,
         index: usize,

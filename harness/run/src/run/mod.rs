@@ -199,6 +199,7 @@ impl Run<'_> {
             let since_heal = bed.recorder.now().saturating_sub(healed_at);
             bed.read_finally(workload, first_digest.as_ref(), since_heal, stop).await;
         }
+        bed.clients.close_consumers();
         Ok(())
     }
 

@@ -45,12 +45,24 @@ pub const NAME: &str = "delivery";
 /// Checks every queue of a history. `redelivers_within` is how soon the broker delivers a message
 /// again that no consumer acknowledges, in nanoseconds.
 pub fn check(history: &History, guarantee: Guarantee, redelivers_within: Option<u64>) -> Report {
-    Rules { guarantee, redelivers_within, is_complete: true }.check(history)
+    check_with(history, guarantee, redelivers_within, redelivers_within)
+}
+
+/// Like [`check`], with a limit of its own for stuck messages. Those are decided earlier in a run,
+/// so a slow host extends their limit less.
+pub fn check_with(
+    history: &History,
+    guarantee: Guarantee,
+    redelivers_within: Option<u64>,
+    stuck_after: Option<u64>,
+) -> Report {
+    Rules { guarantee, redelivers_within, stuck_after, is_complete: true }.check(history)
 }
 
 /// Checks a history that is still being recorded. A missing message may still be delivered.
 pub fn check_so_far(history: &History, guarantee: Guarantee) -> Report {
-    Rules { guarantee, redelivers_within: None, is_complete: false }.check(history)
+    Rules { guarantee, redelivers_within: None, stuck_after: None, is_complete: false }
+        .check(history)
 }
 
 /// Rejects a history whose verdict depends on what its lists mean.
@@ -59,7 +71,7 @@ fn validate_layout(
     guarantee: Guarantee,
     redelivers_within: Option<u64>,
 ) -> Result<(), String> {
-    let rules = Rules { guarantee, redelivers_within, is_complete: true };
+    let rules = Rules { guarantee, redelivers_within, stuck_after: None, is_complete: true };
     match layout::readings(history).as_slice() {
         [_] => Ok(()),
         readings => rules.check_all(readings).map(drop),
@@ -71,6 +83,7 @@ fn validate_layout(
 struct Rules {
     guarantee: Guarantee,
     redelivers_within: Option<u64>,
+    stuck_after: Option<u64>,
     /// Messages are missing only at the end of a history.
     is_complete: bool,
 }
@@ -109,7 +122,7 @@ impl Rules {
             let drain = Drain::of(traffic, self.redelivers_within);
             let doubts = missing::check(traffic, &messages, &replies, &drain, &mut totals.findings);
             totals.doubts.extend(doubts);
-            if let Some(limit) = self.redelivers_within {
+            if let Some(limit) = self.stuck_after {
                 stuck::check(traffic, &messages, limit, &mut totals.findings);
             }
             if self.guarantee == Guarantee::ExactlyOnce && totals.doubts.is_empty() {

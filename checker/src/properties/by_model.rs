@@ -94,12 +94,13 @@ pub(crate) fn needs_whole_history(model: Model) -> bool {
 
 /// Time in which the host was slow does not count towards `redelivers_within`.
 fn check_delivery(history: &History, options: &Options) -> Report {
-    let check = |slow: u64| {
-        let limit = options.redelivers_within.map(|limit| limit.saturating_add(slow));
-        delivery::check(history, options.delivery, limit)
-    };
-    let exemption = Host::of(history, options.slow_host).slow_final_reads(history);
-    Exemption::apply(exemption, check(0), |exemption| check(exemption.slow))
+    let host = Host::of(history, options.slow_host);
+    let report = delivery::check(history, options.delivery, options.redelivers_within);
+    Exemption::apply(host.slow_final_reads(history), report, |exemption| {
+        let extended = |slow: u64| options.redelivers_within.map(|it| it.saturating_add(slow));
+        let stuck_after = extended(host.slow_first_drain(history));
+        delivery::check_with(history, options.delivery, extended(exemption.slow), stuck_after)
+    })
 }
 
 /// A slow host relaxes the limits.

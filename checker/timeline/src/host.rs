@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use checker_base::history::{Cause, History, View};
+use checker_base::nemesis::Note;
 use checker_base::quantiles::duration;
 pub use checker_base::report::EXCUSED;
 use checker_base::report::Report;
@@ -95,6 +96,13 @@ impl Host {
     pub fn slow_final_reads(&self, history: &History) -> Option<Exemption> {
         let last = history.time(history.operations().last()?.invoked as usize);
         self.exemption(history.phase("final-reads")?.time, last, u64::MAX)
+    }
+
+    /// Returns how much time the host lost in the final reads, until consumers were replaced.
+    pub fn slow_first_drain(&self, history: &History) -> u64 {
+        let replaced = Note::ConsumersReplaced.lines(history).next();
+        let time = history.phase("final-reads").zip(replaced);
+        time.map_or(0, |(from, to)| self.slow(from.time, to.time))
     }
 
     /// Returns an exemption if the host was slow at any time.

@@ -12,7 +12,7 @@ pub struct SlowTime(Arc<AtomicU64>);
 
 /// A time limit that slow time extends, to twice its length at most. A wait that ended at the plain
 /// limit would be waived for a single slow second, even if the system never recovers.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Deadline {
     start: Instant,
     limit: Duration,

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use checker::history::EventType;
 use checker::nemesis::{FaultLine, Note};
-use faultline_base::recorder::{Deadline, Line, SlowTime};
+use faultline_base::recorder::{Deadline, Line};
 use faultline_spec::plan::Operation;
 use faultline_spec::workload::{Routing, Workload};
 use faultline_systems::Outcome;
@@ -74,18 +74,18 @@ impl Source {
 impl ClientPool {
     /// Lets the consumers of the run take messages until each has been delivered once, or the
     /// queues are drained without that. Then closes them.
-    pub(super) async fn await_first_deliveries(
+    async fn await_first_deliveries(
         &self,
         workload: &Workload,
         leader: Option<&str>,
-        takes: &[Operation],
+        drain: Arc<Drain>,
         stop: &CancellationToken,
     ) {
         let consumers = std::mem::take(&mut *locked(&self.consumers));
         if consumers.is_empty() || self.undelivered.is_empty() {
             return;
         }
-        let queues = 0..takes.len();
+        let queues = 0..drain.queues.len();
         let mut all = Vec::new();
         for mut client in consumers {
             // It has a connection to each node that it has used, which may have prefetched from any
@@ -105,8 +105,6 @@ impl ClientPool {
             queues.map(Source::any).collect(),
         ));
 
-        let progress = self.drain_progress.clone();
-        let drain = Arc::new(Drain::new(workload, takes.to_vec(), progress, &self.recorder.slow));
         let mut draining = JoinSet::new();
         for (mut client, sources) in all {
             let drain = drain.clone();
@@ -158,8 +156,16 @@ impl ClientPool {
         takes: Vec<Operation>,
         stop: &CancellationToken,
     ) -> Vec<String> {
-        let drain =
-            Arc::new(Drain::new(workload, takes, self.drain_progress.clone(), &self.recorder.slow));
+        // The check allows for all slow time of the final reads, so both drains must wait for that.
+        let quiet_time = self.recorder.slow.deadline(workload.quiet_time());
+        let new_drain = || {
+            let deadline = self.recorder.slow.deadline(workload.drains_within());
+            let progress = self.drain_progress.clone();
+            Arc::new(Drain::new(takes.clone(), quiet_time.clone(), deadline, progress))
+        };
+        self.await_first_deliveries(workload, leader, new_drain(), stop).await;
+
+        let drain = new_drain();
         let clients = (workload.clients.count as usize).min(CLIENTS_MAX);
         let queues = drain.queues.len();
         let mut draining = JoinSet::new();
@@ -184,10 +190,10 @@ impl ClientPool {
 
 impl Drain {
     fn new(
-        workload: &Workload,
         takes: Vec<Operation>,
+        quiet_time: Deadline,
+        deadline: Deadline,
         progress: Arc<Mutex<DrainProgress>>,
-        slow: &SlowTime,
     ) -> Self {
         let now = Instant::now();
         let queue = |take| Queue {
@@ -199,8 +205,6 @@ impl Drain {
         };
         let queues: Vec<_> = takes.into_iter().map(|take| Mutex::new(queue(take))).collect();
         *locked(&progress) = DrainProgress { queues: queues.len(), ..DrainProgress::default() };
-        let quiet_time = slow.deadline(workload.quiet_time());
-        let deadline = slow.deadline(workload.drains_within());
         Self { quiet_time, deadline, queues, progress, has_unknown_take: AtomicBool::new(false) }
     }
 

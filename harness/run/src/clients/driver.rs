@@ -123,8 +123,7 @@ impl ClientPool {
         let (drains, reads): (Vec<_>, _) =
             final_steps(workload).into_iter().partition(FinalStep::drains);
         if !drains.is_empty() {
-            let takes = Vec::from_iter(drains.into_iter().map(|step| step.operation));
-            self.await_first_deliveries(workload, leader, &takes, stop).await;
+            let takes = drains.into_iter().map(|step| step.operation).collect();
             return self.drain(workload, leader, takes, stop).await;
         }
 

@@ -32,7 +32,7 @@ pub fn check(traces: &[Trace]) -> Report {
                     Checked::Nothing => {}
                     Checked::Complete => checked += 1,
                     Checked::Unclear => unclear += 1,
-                    Checked::Incomplete(violation) => violations.push(violation),
+                    Checked::Incomplete(violation) => violations.push(*violation),
                 }
             }
             log.follow(place.trace, place.seq);
@@ -91,7 +91,7 @@ enum Checked {
     /// The traces do not show its log.
     Unclear,
     /// It lacked a committed entry.
-    Incomplete(Violation),
+    Incomplete(Box<Violation>),
 }
 
 impl<'a> Leader<'a, '_> {
@@ -102,9 +102,9 @@ impl<'a> Leader<'a, '_> {
         for (_, (at, committed)) in earlier_terms {
             let held = self.log.hash(at.index, self.ancestry);
             if at.index > self.last_index {
-                return Checked::Incomplete(self.lacks(*at, *committed, None));
+                return Checked::Incomplete(Box::new(self.lacks(*at, *committed, None)));
             } else if held.is_some_and(|hash| hash != at.hash) {
-                return Checked::Incomplete(self.lacks(*at, *committed, held));
+                return Checked::Incomplete(Box::new(self.lacks(*at, *committed, held)));
             } else if held.is_none() {
                 checked = Checked::Unclear;
             } else if matches!(checked, Checked::Nothing) {

@@ -84,10 +84,16 @@ impl<'a> LostResponses<'a> {
         let Some(time) = violation.time.filter(|_| !violation.operations.is_empty()) else {
             return Vec::new();
         };
-        let last = self
-            .recent(violation.key.as_deref(), time)
-            .max_by_key(|it| (was_applied(it), it.loss.time));
-        last.map(|it| describe(it, "Before that, ")).unwrap_or_default()
+        let recent = self.recent(violation.key.as_deref(), time);
+        let publish = violation.operations.iter().find(|it| it.operation.starts_with("publish "));
+        let likeliest = match publish {
+            // A message goes missing with the response to a fetch, most likely the next one.
+            Some(publish) => recent
+                .filter(|it| it.operation.f() == "receive" && it.loss.time >= publish.invoked)
+                .min_by_key(|it| (!was_applied(it), it.loss.time)),
+            None => recent.max_by_key(|it| (was_applied(it), it.loss.time)),
+        };
+        likeliest.map(|it| describe(it, "Before that, ")).unwrap_or_default()
     }
 
     /// Lists the writes that lost a response until a time, and since the last fault of another kind

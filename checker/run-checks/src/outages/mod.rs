@@ -195,7 +195,10 @@ impl<'a> Explainer<'a> {
         if !active.is_empty() {
             let latest = &active[active.len().saturating_sub(FAULTS_MAX)..];
             let labels = Vec::from_iter(latest.iter().map(|fault| label(fault)));
-            return format!(", during {}", labels.join(" and "));
+            // The first failure may have been in flight when the fault came.
+            let is_earlier = latest.iter().all(|fault| fault.began > Some(time.start));
+            let when = if is_earlier { "just before" } else { "during" };
+            return format!(", {when} {}", labels.join(" and "));
         }
         match over.into_iter().max_by_key(|fault| fault.ended) {
             Some(last) => format!(", after {}", label(last)),

@@ -4,11 +4,10 @@ usage: queues_retried_job.py    (needs redis-server, rq, and bullmq and ioredis 
 current directory; exits with 0 if reproduced)
 """
 
-import socket
 import subprocess
 import sys
 
-from loopback import free_ports, temporary_servers, until
+from loopback import free_ports, is_listening, temporary_servers, until
 from lost_response import proxy_to
 from redis import Redis
 from rq import Queue
@@ -29,11 +28,6 @@ def with_rq(name: str, port: int) -> int:
 
 def with_bullmq(name: str, port: int) -> int:
     return int(subprocess.check_output(["node", "-e", BULLMQ, name, str(port), JOB]))
-
-
-def is_listening(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 [redis_port] = free_ports(1)

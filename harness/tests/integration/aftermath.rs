@@ -40,7 +40,7 @@ fn server(defect: &str, nodes: u32, work: &str) -> Option<Place> {
 fn system_that_stays_slow_misses_recovers_to() {
     let run = ["run", "w.yaml", "--set=expect={recovers_to: 50%, recovers_within: 2s}"];
     let Some(place) = server("slow", 1, "kind: set-full") else { return };
-    check(&place, &run, 1, &["stayed below its baseline for", "below the baseline"]);
+    check(&place, &run, 1, &["FAIL  recovery", "stayed below its baseline for"]);
     let Some(place) = server("none", 1, "kind: set-full") else { return };
     check(&place, &run, 0, &["back at 50 % or more of the baseline"]);
 }

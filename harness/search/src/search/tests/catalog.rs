@@ -302,7 +302,5 @@ fn search_of_a_library_spends_most_clusters_on_its_responses() {
     let jobs = explore(&library(directory.path(), "register"), 10, |_| false);
     let on_store = jobs.iter().filter(|job| !job.scenarios[0].family.loses_responses()).count();
     assert!((1..5).contains(&on_store), "{on_store}");
-    let first = &jobs[0].scenarios;
-    assert!(first[0].name.contains("POST"), "{}", first[0].name);
-    assert!(first.iter().any(|it| it.name.contains("any request")));
+    assert_eq!(jobs[0].purpose, Purpose::Explore(Family::Commit));
 }

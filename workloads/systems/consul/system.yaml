@@ -6,6 +6,7 @@ install: "micromamba create -p DIR -c conda-forge consul, or <https://developer.
 with:
   program: consul
   consistency: consistent   # `stale`: any node serves reads from its local state
+  snapshot_entries: 0       # the entries between two snapshots; 0: the default
 
 promises:
   linearizable: >-
@@ -28,6 +29,11 @@ node:
         "retry_join": {{ peers | map(attribute='address') | list | tojson }},
         "retry_interval": "200ms",
         "performance": { "raft_multiplier": 1 },
+      {% if with.snapshot_entries | default(0) %}
+        "raft_snapshot_threshold": {{ with.snapshot_entries }},
+        "raft_trailing_logs": {{ with.snapshot_entries }},
+        "raft_snapshot_interval": "250ms",
+      {% endif %}
         "disable_update_check": true,
         "ui": false
       }
@@ -50,6 +56,9 @@ digest:
 links: { read: hashicorp-raft }
 
 logs: { convict: ['^panic: '] }
+
+search:
+  snapshots: { with: { snapshot_entries: 20 }, log: Installed remote snapshot }
 
 clients:
   register:

@@ -7,6 +7,7 @@ with:
   program: etcd         # on PATH, or a path
   pre_vote: true        # without it, 3.4 may stall for seconds after a partition
   serializable: false   # true: each node serves reads from its local state
+  snapshot_entries: 0   # the entries between two snapshots; 0: the default
 versions:
   "3.5.1": { program: etcd-3.5.1 }   # README.md says where it comes from
 
@@ -33,6 +34,28 @@ node:
     - "--initial-cluster-state={{ 'existing' if node.joins else 'new' }}"
     - "--logger=zap"
     - "{{ '--pre-vote' if with.pre_vote else '' }}"
+    - "{{ '--config-file=' ~ node.files ~ '/snapshots.yaml' if with.snapshot_entries | default(0) else '' }}"
+  files:
+    # No flag of 3.4 changes the 5,000 entries that a leader keeps before its snapshot. With this
+    # file, etcd ignores all flags, so the file repeats them.
+    snapshots.yaml: |
+      snapshot-count: {{ with.snapshot_entries | default(0) }}
+      SnapshotCatchUpEntries: {{ with.snapshot_entries | default(0) }}
+      snapshot-catchup-entries: {{ with.snapshot_entries | default(0) }}   # its name in 3.6
+      name: {{ node.name }}
+      data-dir: {{ node.data | tojson }}
+      listen-peer-urls: http://{{ node.address }}:2380
+      initial-advertise-peer-urls: http://{{ node.address }}:2380
+      listen-client-urls: http://{{ node.address }}:2379
+      advertise-client-urls: http://{{ node.address }}:2379
+      initial-cluster-token: "{{ run }}"
+      initial-cluster: {% for each in nodes %}{{ each.name }}=http://{{ each.address }}:2380{{
+        '' if loop.last else ',' }}{% endfor %}
+
+      initial-cluster-state: {{ 'existing' if node.joins else 'new' }}
+      logger: zap
+      pre-vote: {{ with.pre_vote | tojson }}
+      enable-grpc-gateway: true
 
 ready:
   http: { method: POST, url: "http://{{ node.address }}:2379/v3/maintenance/status", json: {} }
@@ -48,7 +71,7 @@ digest:
   http: { url: "http://{{ node.address }}:2380/members/hashkv", json: { revision: 0 } }
   value: body.hash ~ " at revision " ~ body.header.revision
 
-# A member is identified by its address, because it has no name until it has started. Before 3.5 the
+# A member is found by its address, because it has no name until it has started. Before 3.5 the
 # list may be stale, so a member with a name is the removed one, not the one being added.
 members:
   id:
@@ -83,6 +106,7 @@ search:
   skip: [rw-register]   # etcd refuses transactions that write a key twice
   with: { pre_vote: [true, false] }
   damage: member/wal/*.wal   # only the log has checksums
+  snapshots: { with: { snapshot_entries: 20 }, log: '"applied snapshot"' }
 
 # Every response has a header. Other fields are omitted if they are false, zero or empty.
 clients:

@@ -5,6 +5,7 @@ install: "micromamba create -p DIR -c conda-forge nomad, or <https://developer.h
 
 with:
   program: nomad
+  snapshot_entries: 0   # the entries between two snapshots; 0: the default
 
 node:
   program: "{{ with.program }}"
@@ -20,6 +21,11 @@ node:
       server {
         enabled = true
         bootstrap_expect = {{ nodes | length }}
+      {% if with.snapshot_entries | default(0) %}
+        raft_snapshot_threshold = {{ with.snapshot_entries }}
+        raft_trailing_logs = {{ with.snapshot_entries }}
+        raft_snapshot_interval = "250ms"
+      {% endif %}
         server_join {
           retry_join = {{ peers | map(attribute='address') | list | tojson }}
           retry_interval = "200ms"
@@ -49,6 +55,9 @@ digest:
 links: { read: hashicorp-raft, port: 4647 }
 
 logs: { convict: ['^panic: '] }
+
+search:
+  snapshots: { with: { snapshot_entries: 20 }, log: Installed remote snapshot }
 
 clients:
   register:

@@ -5,6 +5,7 @@ install: micromamba create --prefix DIR --channel conda-forge vault, and add DIR
 
 with:
   repeat_unseal: false   # true repeats the unseal request while the node says that it is sealed
+  snapshot_entries: 0    # the entries between two snapshots; 0: the default
 
 node:
   program: vault
@@ -24,6 +25,11 @@ node:
         node_id = "{{ node.name }}"
         performance_multiplier = 1
         autopilot_reconcile_interval = "3s"
+      {% if with.snapshot_entries | default(0) %}
+        snapshot_threshold = {{ with.snapshot_entries }}
+        trailing_logs = {{ with.snapshot_entries }}
+        snapshot_interval = "250ms"
+      {% endif %}
       {% for peer in peers %}
         retry_join { leader_api_addr = "http://{{ peer.address }}:8200" }
       {% endfor %}
@@ -68,7 +74,9 @@ leader:
   http: { url: "http://{{ node.address }}:8200/v1/sys/leader" }
   leads: body.is_self
 
-search: { nodes: [3] }
+search:
+  nodes: [3]
+  snapshots: { with: { snapshot_entries: 20 }, log: Installed remote snapshot }
 
 clients:
   register:

@@ -240,9 +240,21 @@ fn covered(summary: &Summary, with_metrics: bool) -> Vec<String> {
             ));
         }
     }
+    lines.extend(snapshots(summary));
     lines
         .extend(summary.setups.iter().map(|(key, values)| format!("{key}: {}", values.join(", "))));
     lines
+}
+
+/// Says in how many scenarios of each family a node installed a snapshot, if any did.
+fn snapshots(summary: &Summary) -> Option<String> {
+    let families = Vec::from_iter(summary.coverage.iter().filter(|it| it.with_snapshot > 0));
+    if families.is_empty() {
+        return None;
+    }
+    let total = counted(families.iter().map(|it| it.with_snapshot).sum::<u64>(), "scenario");
+    let each = families.iter().map(|it| format!("{} of {}", it.with_snapshot, it.family));
+    Some(format!("a node installed a snapshot in {total}: {}", Vec::from_iter(each).join(", ")))
 }
 
 /// Returns what the time was spent on, in seconds and in percent, the largest part first.

@@ -3,6 +3,7 @@
 //! Most have one shape: a node falls behind or forgets, returns, and then the cluster has to depend
 //! on it. A third node that is up to date would otherwise hide what is wrong with the second.
 
+mod catch_ups;
 mod disks;
 mod holds;
 mod messages;
@@ -35,6 +36,7 @@ pub(super) fn scenarios(
     let mut all = [
         returns::returns(usual),
         returns::crashes(usual),
+        catch_ups::catch_ups(usual),
         rests::rests(usual),
         messages::late_messages(usual),
         supported(usual, network::links(usual)),

@@ -26,6 +26,7 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(2);
 const POINT_WAIT_MIN: Duration = Duration::from_secs(5);
 /// The phase in which nothing but clients keep a node busy.
 const LOAD: &str = "load";
+pub(super) const CATCH_UP: &str = "catch-up";
 pub(super) const ELECTION: &str = "an election";
 
 /// One kind of operation on similar files, in one phase.
@@ -81,8 +82,11 @@ fn phases(writer: &Writer<'_>) -> Vec<(String, Vec<Value>)> {
         [inject(fault, VICTIM), writer.fall_behind(&follower, fault), heal(VICTIM)].concat()
     };
     let mut phases = vec![("recovery".to_string(), away("kill"))];
-    if writer.voters() > 1 {
-        phases.push(("catch-up".into(), away("partition")));
+    match writer.voters() {
+        0 | 1 => {}
+        // One voter of two may serve no write.
+        2 => phases.push((CATCH_UP.into(), away("partition"))),
+        _ => phases.push((CATCH_UP.into(), writer.miss_many_writes("partition"))),
     }
     if writer.voters() > 2 && writer.subject.has_leader() {
         phases

@@ -14,6 +14,12 @@ const TLS_ADVICE: &str = "TLS hides their requests, so faults hit them only by p
     choose TLS by themselves: turn it off with `sslmode=disable` for PostgreSQL, with \
     `ssl_disabled=True` or `sslMode=DISABLED` for MySQL, or with an http:// URL";
 
+const NO_SNAPSHOT: &str = "catching up by a snapshot: no node logged `search.snapshots.log` in a \
+    complete scenario; raise --time, or lower the limits";
+
+/// The most kinds of request that one sentence names.
+const NAMES_MAX: usize = 8;
+
 /// Returns a sentence for each gap.
 pub(super) fn gaps(subject: &Subject) -> Vec<String> {
     let omitted = subject.omitted.iter().map(|(name, why)| format!("`{name}` is omitted: {why}"));
@@ -47,6 +53,10 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
             file.hooks.is_empty(),
             "no `hooks`: no crash during a snapshot, compaction or backup on demand",
         ),
+        (
+            has_majority && file.search.snapshots.is_none(),
+            "no `search: { snapshots: … }`: it is not known whether a node catches up by a snapshot",
+        ),
         (has_majority && !file.changes_members(), "no `members`: no node is replaced"),
         (
             has_majority && subject.damage().is_none(),
@@ -61,7 +71,7 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
             "no `versions` with `search: { upgrades: [VERSION] }`: no node is upgraded",
         ),
         (
-            file.search.with.is_empty() && file.with.len() > 1,
+            file.search.with.is_empty() && file.search.snapshots.is_none() && file.with.len() > 1,
             "no `search: { with: { KEY: [VALUE, …] } }`: only the default settings are tested",
         ),
         (!file.checks_logs(), "no `logs`: a crash message is only a suspicion"),
@@ -90,6 +100,10 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
             all.push(format!("crash points during {}: no run has observed that phase", phase.name));
         }
     }
+    let has_snapshot = state.scenarios.values().any(|plays| plays.with_snapshot > 0);
+    if subject.snapshots().is_some() && writer.voters() > 2 && !has_snapshot {
+        all.push(NO_SNAPSHOT.into());
+    }
     for kind in &state.pointless {
         all.push(format!("`{kind}` faults: they had no effect on a cluster under load"));
     }
@@ -117,6 +131,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
         all.push("`responses` faults: no request over TCP was seen between two hosts".into());
     }
+    all.extend(rare_requests(state));
     let encrypted = state.requests.iter().filter(|(_, kind)| kind.name == RequestKind::ENCRYPTED);
     for (client, kind) in encrypted {
         let senders = if kind.of_clients { format!("`{client}` clients") } else { "nodes".into() };
@@ -128,4 +143,18 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
         }
     }
     all
+}
+
+/// Names the kinds of request that no scenario aims at.
+fn rare_requests(state: &State) -> Option<String> {
+    let has_scenario = |name: &str| state.requests.iter().any(|(_, kind)| kind.name == name);
+    let names = state.rare_requests.iter().map(String::as_str).filter(|name| !has_scenario(name));
+    let mut names = Vec::from_iter(names.take(NAMES_MAX + 1));
+    if names.is_empty() {
+        return None;
+    }
+    if let Some(last) = names.get_mut(NAMES_MAX) {
+        *last = "and more";
+    }
+    Some(format!("lost responses that aim at a rare request: {}", names.join(", ")))
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use faultline_spec::workload::duration_words;
+use faultline_systems::system_file::file::Snapshots;
 use serde_json::Value;
 
 use super::findings::Group;
@@ -34,6 +35,8 @@ pub(super) struct Job {
     pub(super) usual_wait: Duration,
     /// The time in which all rules can end, even if one stalls.
     pub(super) full_duration: Option<Duration>,
+    /// How its logs show that a node installed a snapshot.
+    pub(super) snapshots: Option<Snapshots>,
 }
 
 impl Job {
@@ -168,6 +171,7 @@ impl Jobs<'_> {
             expects_failover: has_progress_limit(&workload) && !is_set("progress"),
             usual_wait: self.subject.usual_wait(&self.state.timing),
             full_duration: None,
+            snapshots: self.subject.snapshots().cloned(),
             workload,
         }
     }

@@ -124,21 +124,21 @@ impl Jobs<'_> {
         } else {
             json!({ "served": { "writes": 1, "without": VICTIM } })
         };
-        let served = await_event(event, self.failover_limit());
+        let served = await_event(event, self.measurement_limit());
         // The old leader may still serve reads meanwhile.
         let stay = wait(Duration::from_secs(1));
         let steps = vec![name("victim", &writer.leader()), inject(fault, VICTIM), served, stay];
         writer.scenario(Family::Crash, format!("failover after {fault}"), steps)
     }
 
-    /// Returns how long to wait for a failover that may never come.
-    fn failover_limit(&self) -> Duration {
+    /// Returns how long to wait for the failover that is measured.
+    fn measurement_limit(&self) -> Duration {
         let timing = &self.state.timing;
         let affordable = self.time.as_secs_f64() * self.clusters_max as f64 * FAILOVER_FRACTION;
         let affordable = Duration::from_secs(affordable as u64);
         let limit = self.subject.stall_limit(timing).min(affordable).max(FAILOVER_WAIT_MIN);
         // A partition takes longest to detect, so its failover bounds the others.
-        if timing.fails_over("partition") { limit.min(timing.wait_limit()) } else { limit }
+        if timing.fails_over("partition") { limit.min(timing.failover_limit()) } else { limit }
     }
 
     /// Returns the run that observes file operations, which become the crash points.
@@ -156,7 +156,8 @@ impl Jobs<'_> {
         }
 
         let subject = self.subject;
-        let mut setup = subject.default_setup().with("system.observe_files", true);
+        let observing = subject.default_setup().with("system.observe_files", true);
+        let mut setup = subject.with_small_snapshots(observing);
         if subject.allows("power_loss") && subject.client(&setup).has_traceable_writes() {
             setup = setup.with("expect.copies", 0);
         }

@@ -80,7 +80,7 @@ impl Subject {
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();
         let reroute_after =
-            if is_routed { Some(duration_words(timing.wait_limit() / 2)) } else { None };
+            if is_routed { Some(duration_words(timing.failover_limit() / 2)) } else { None };
 
         json!({
             "count": count,

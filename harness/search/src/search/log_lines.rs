@@ -1,8 +1,9 @@
-//! Finds lines in the logs of nodes that look like crashes.
+//! Reads the logs of a run, and finds the lines that look like crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use faultline_base::run_directory::logs::{self, LineTimes};
 use faultline_base::sanitize;
 use faultline_systems::system_file::CrashMessage;
 
@@ -24,7 +25,16 @@ const EXPECTED: [&str; 8] = [
     "Interrupt",
 ];
 
-/// Returns such lines of a run, except those of nodes that had a reason to crash.
+/// Visits each line of each log, with the time in the run at which it was written.
+pub(super) fn for_each_with_time(run: &Path, mut visit: impl FnMut(u64, &str)) {
+    for log in logs::names(run).iter().map(|name| run.join("logs").join(name)) {
+        if let Some((times, text)) = LineTimes::read(&log).zip(logs::read(&log).ok()) {
+            text.lines().zip(1..).for_each(|(line, number)| visit(times.of(number), line));
+        }
+    }
+}
+
+/// Returns the crash messages of a run, except those of nodes that had a reason to crash.
 pub(super) fn crash_messages(run: &Path, exempt: &BTreeSet<&str>) -> Vec<Suspicion> {
     let mut found = BTreeMap::new();
     for log in std::fs::read_dir(run.join("logs")).into_iter().flatten().flatten() {

@@ -72,6 +72,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         schedule: None,
         points: Vec::new(),
         requests: BTreeSet::new(),
+        rare_requests: BTreeSet::new(),
         unsupported: Vec::new(),
         pointless: BTreeSet::new(),
         copies: None,
@@ -153,7 +154,9 @@ impl Observed<'_> {
         self.fill_scenarios(record);
         record.assertions = commands::reached(&self.run_verdict.checks);
         record.copies = self.copies();
-        record.requests = requests::seen(&self.history, &self.job.setup);
+        let requests = requests::seen(&self.history, &self.job.setup);
+        record.requests = requests.worth_a_scenario;
+        record.rare_requests = requests.rare;
         let refusals =
             self.run_verdict.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
@@ -213,6 +216,18 @@ impl Observed<'_> {
         for (played, reached) in record.scenarios.iter_mut().zip(reached) {
             played.situations = reached;
         }
+        self.note_snapshots(&mut record.scenarios);
+    }
+
+    /// Marks the scenarios during which a node installed a snapshot.
+    fn note_snapshots(&self, scenarios: &mut [Played]) {
+        let Some(snapshots) = &self.job.snapshots else { return };
+        log_lines::for_each_with_time(self.directory, |time, line| {
+            let rule = self.spans.iter().position(|span| span.contains(&time));
+            if let Some(played) = rule.and_then(|rule| scenarios.get_mut(rule)) {
+                played.has_snapshot |= snapshots.is_installed_by(line);
+            }
+        });
     }
 
     /// Adds the stall of the run, and what a learning run was meant to find out.

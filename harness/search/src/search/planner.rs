@@ -72,6 +72,7 @@ impl Planner for SearchPlanner<'_> {
         let mut record = observe(&job, &run, self.now());
         situations::keep_new(&mut record.scenarios, &self.archive.state.situations);
         record.requests.retain(|kind| !self.archive.state.requests.contains(kind));
+        record.rare_requests.retain(|name| !self.archive.state.rare_requests.contains(name));
         let has_new_requests = !record.requests.is_empty();
 
         if matches!(record.outcome, Outcome::Failed(_)) {

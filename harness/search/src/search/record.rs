@@ -189,6 +189,9 @@ pub(super) struct Record {
     /// The kinds of request that it was the first to see.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) requests: Requests,
+    /// The names of the kinds that it was the first to find too rare for a scenario.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) rare_requests: BTreeSet<String>,
     /// The operations that the client adapter does not support.
     pub(super) unsupported: Vec<String>,
     /// The kinds of faults that were injected in a learning run, and had no effect.
@@ -226,6 +229,9 @@ pub(super) struct Played {
     pub(super) missed: Option<String>,
     /// Whether the cluster was unavailable for long, or needed its operator.
     pub(super) stalled: bool,
+    /// Whether a node logged that it installed a snapshot.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_snapshot: bool,
     /// The seeds of a random combination.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) seeds: Vec<u64>,

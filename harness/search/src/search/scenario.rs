@@ -21,6 +21,10 @@ pub(super) const INSTANT: Duration = Duration::from_millis(1);
 pub(super) const REST_TIME: Duration = Duration::from_secs(5);
 /// So many acknowledged writes put an absent node behind, and show that a cluster serves.
 const WRITES: u32 = 10;
+/// A node that misses so many writes needs a snapshot, if its system has a small limit for those.
+const MANY_WRITES: u32 = 100;
+/// The longest wait for them after a failover. Clients send at least 20 writes per second.
+const MANY_WRITES_TIME: Duration = Duration::from_secs(10);
 
 /// Scenarios that are alike, and share clusters and time. New searches visit them in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,6 +33,7 @@ pub(super) enum Family {
     Commit,
     Response,
     Return,
+    CatchUp,
     Random,
     NewCluster,
     Crash,
@@ -36,6 +41,7 @@ pub(super) enum Family {
     Disk,
     Hook,
     CrashPoint,
+    Hold,
     Network,
     Clock,
     Swarm,
@@ -61,14 +67,16 @@ impl Family {
             Self::Commit => ("lost commits", 80.0),
             Self::Response => ("lost responses", 12.0),
             Self::Return => ("returns", 12.0),
+            Self::CatchUp => ("catch-ups", 6.0),
             // As much as all the others together that most systems have.
-            Self::Random => ("random combinations", 107.0),
+            Self::Random => ("random combinations", 123.0),
             Self::NewCluster => ("new cluster", 1.0),
             Self::Crash => ("crashes", 6.0),
             Self::Rest => ("rests", 5.0),
             Self::Disk => ("disks", 15.0),
             Self::Hook => ("hooks", 5.0),
             Self::CrashPoint => ("crash points", 30.0),
+            Self::Hold => ("held file operations", 10.0),
             Self::Network => ("network", 12.0),
             Self::Clock => ("clocks", 2.0),
             Self::Swarm => ("swarm", 8.0),
@@ -81,6 +89,12 @@ impl Family {
     /// Whether its faults test a client rather than the servers.
     pub(super) fn loses_responses(self) -> bool {
         matches!(self, Self::Commit | Self::Response)
+    }
+
+    /// Whether its scenarios need small limits for snapshots. Those that aim at file operations do,
+    /// because the operations were observed with these limits.
+    fn needs_snapshots(self) -> bool {
+        matches!(self, Self::CatchUp | Self::CrashPoint | Self::Hold)
     }
 
     /// Whether its scenarios make sense with any failover time.
@@ -194,7 +208,10 @@ impl<'a> Writer<'a> {
         steps: Vec<Vec<Value>>,
     ) -> Scenario {
         let steps = steps.concat();
-        let setup = Setup::default().with(NODES, self.nodes);
+        let mut setup = Setup::default().with(NODES, self.nodes);
+        if family.needs_snapshots() {
+            setup = self.subject.with_small_snapshots(setup);
+        }
         let needs = Needs::of_steps(&steps);
         let victim = steps.iter().filter_map(|step| step["name"]["victim"].as_str());
         let choices = needs.iter().chain(victim).map(String::from).collect();
@@ -284,8 +301,31 @@ impl<'a> Writer<'a> {
         } else if victim == "follower" || self.timing.fails_over(fault) {
             [await_event(served, self.wait_limit()), self.wait(0.3)].concat()
         } else {
-            self.allow_for(served, 1.0)
+            self.allow_for(served, 1.0, self.timing.failover_limit())
         }
+    }
+
+    /// Keeps the victim away until it needs a snapshot, and lets it return.
+    pub(super) fn miss_many_writes(&self, kind: &str) -> Vec<Value> {
+        let mut away = fault(kind, VICTIM);
+        // Otherwise TCP would deliver the missed entries after the heal.
+        if kind == "partition" {
+            away[kind]["mode"] = "reject".into();
+        }
+        let mut step = timed(self.many_writes_limit(), away);
+        step[0]["until"] = json!({ "served": { "writes": MANY_WRITES, "without": VICTIM } });
+        step
+    }
+
+    /// Waits until a node that is away needs a snapshot, if the others serve.
+    pub(super) fn many_writes(&self) -> Vec<Value> {
+        let mut step = wait(self.many_writes_limit());
+        step[0]["until"] = json!({ "served": { "writes": MANY_WRITES } });
+        step
+    }
+
+    fn many_writes_limit(&self) -> Duration {
+        self.timing.t(1.0) + MANY_WRITES_TIME
     }
 
     /// Waits until the nodes that are left serve, which they cannot without the victim.
@@ -293,17 +333,17 @@ impl<'a> Writer<'a> {
         if self.timing.fails_over("kill") {
             [self.served(), self.wait(0.3)].concat()
         } else {
-            self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0)
+            self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0, self.timing.wait_limit())
         }
     }
 
     /// Gives time to a failover that was never seen, and so is not required. A system that has
     /// none at all gets only a multiple of the assumed failover time.
-    fn allow_for(&self, served: Value, factor: f64) -> Vec<Value> {
+    fn allow_for(&self, served: Value, factor: f64, limit: Duration) -> Vec<Value> {
         if self.timing.has_no_failover() {
             return self.wait(factor);
         }
-        let mut step = wait(self.timing.wait_limit());
+        let mut step = wait(limit);
         step[0]["until"] = served;
         [step, self.wait(0.3)].concat()
     }

@@ -9,8 +9,8 @@ use checker::history::History;
 use checker::nemesis::Note;
 use checker::verdict::FaultReport;
 use faultline_base::run_directory::logs::kinds::kind;
-use faultline_base::run_directory::logs::{self, LineTimes};
 
+use super::log_lines;
 use super::record::Played;
 
 /// The most new situations of one scenario. Log lines with random words never repeat.
@@ -29,11 +29,7 @@ pub(super) fn reached(
             reached[span].insert(kind(situation));
         }
     };
-    for log in logs::names(run).iter().map(|name| run.join("logs").join(name)) {
-        if let Some((times, text)) = LineTimes::read(&log).zip(logs::read(&log).ok()) {
-            text.lines().zip(1..).for_each(|(line, number)| add(times.of(number), line));
-        }
-    }
+    log_lines::for_each_with_time(run, &mut add);
     for event in history.nemesis().iter().filter(|it| it.f == "leader" || Note::NodeDied.is(it)) {
         let is_active = |fault: &&FaultReport| {
             fault.began.is_some_and(|it| it <= event.time)

@@ -51,6 +51,8 @@ pub struct State {
     pub(super) points: Option<Vec<CrashPoint>>,
     /// The kinds of request that nodes have responded to.
     pub(super) requests: Requests,
+    /// The names of those that some run found too rare for a scenario.
+    pub(super) rare_requests: BTreeSet<String>,
     /// The fewest durable copies of a write while the search learned.
     pub(super) copies: Option<u64>,
     /// Why the system cannot be searched at all.
@@ -105,6 +107,8 @@ pub(super) struct Plays {
     pub(super) tries: u64,
     /// How often all its faults took effect in a run with a verdict.
     pub(super) complete: u64,
+    /// In how many of those plays a node installed a snapshot.
+    pub(super) with_snapshot: u64,
     /// How often it stalled or was not reached.
     pub(super) futile: u64,
     /// Whether a violation may have happened in it.
@@ -204,6 +208,7 @@ impl State {
             family,
             tries: 0,
             complete: 0,
+            with_snapshot: 0,
             futile: 0,
             has_failed: false,
             has_passed: false,
@@ -323,6 +328,7 @@ impl State {
                 .extend(record.unsupported.iter().map(|it| (it.clone(), client.into())));
         }
         self.requests.extend(record.requests.clone());
+        self.rare_requests.extend(record.rare_requests.clone());
         self.pointless.extend(record.pointless.clone());
 
         match (record.purpose, &record.outcome) {
@@ -361,6 +367,7 @@ impl State {
 
         plays.tries += 1;
         plays.complete += u64::from(plays.missed.is_none());
+        plays.with_snapshot += u64::from(plays.missed.is_none() && played.has_snapshot);
         let breaks_cluster =
             |it: &Sighting| it.is_timeout || check_of(&it.fingerprint) == nodes_alive::NAME;
         plays.has_passed |= plays.missed.is_none() && !record.violations.iter().any(breaks_cluster);

@@ -10,7 +10,7 @@ use faultline_spec::shipped::BuiltIn;
 use faultline_spec::workload::{Layout, REST, Workload};
 use faultline_spec::yaml::{self, Setting};
 use faultline_systems::load::check_text;
-use faultline_systems::system_file::file::SystemFile;
+use faultline_systems::system_file::file::{Snapshots, SystemFile};
 use faultline_systems::system_file::{image_digests, program_of};
 use serde_json::{Value, json};
 
@@ -229,6 +229,20 @@ impl Subject {
         self.file.as_ref().map_or(Some("*.wal"), |file| file.search.damage.as_deref())
     }
 
+    pub(super) fn snapshots(&self) -> Option<&Snapshots> {
+        self.file.as_ref()?.search.snapshots.as_ref()
+    }
+
+    /// Adds the settings under which a node soon needs a snapshot, except those that `--set` fixes.
+    pub(super) fn with_small_snapshots(&self, mut setup: Setup) -> Setup {
+        for (name, value) in self.snapshots().iter().flat_map(|it| &it.with) {
+            if self.options.contains_key(&key_of_setting(name)) {
+                setup = setup.with(&key_of_setting(name), value.clone());
+            }
+        }
+        setup
+    }
+
     fn sizes(&self) -> Vec<u32> {
         match (self.overrides["system"]["nodes"].as_u64(), &self.file) {
             (Some(nodes), _) => vec![nodes.try_into().unwrap_or(u32::MAX)],
@@ -241,20 +255,35 @@ impl Subject {
     fn options(&self) -> BTreeMap<String, Vec<Value>> {
         let mut options = match &self.file {
             None => reference_options(),
-            Some(file) => {
-                let versions = file.versions.keys().filter(|version| self.allows(version));
-                let versions = [Value::Null].into_iter().chain(versions.map(|it| json!(it)));
-                let with = file.search.with.iter();
-                let with =
-                    with.map(|(name, values)| (format!("system.with.{name}"), values.clone()));
-                with.chain([(VERSION.into(), versions.collect())]).collect()
-            }
+            Some(file) => self.options_of(file),
         };
         let is_overridden =
             |key: &str| self.overrides.pointer(&format!("/{}", key.replace('.', "/"))).is_some();
         options.retain(|key, _| !is_overridden(key));
         options
     }
+
+    fn options_of(&self, file: &SystemFile) -> BTreeMap<String, Vec<Value>> {
+        let versions = file.versions.keys().filter(|version| self.allows(version));
+        let versions = [Value::Null].into_iter().chain(versions.map(|it| json!(it)));
+        let mut options = BTreeMap::from([(VERSION.to_string(), versions.collect())]);
+        for (name, values) in &file.search.with {
+            options.insert(key_of_setting(name), values.clone());
+        }
+        // Frequent snapshots hide the bugs of a long log, so the default limits are tested too.
+        for (name, small) in self.snapshots().iter().flat_map(|it| &it.with) {
+            let values = options.entry(key_of_setting(name)).or_insert_with(|| vec![Value::Null]);
+            if !values.contains(small) {
+                values.push(small.clone());
+            }
+        }
+        options
+    }
+}
+
+/// Returns the key in a workload that sets a key of the system file's `with`.
+fn key_of_setting(name: &str) -> String {
+    format!("system.with.{name}")
 }
 
 /// Returns the keys of `system` that name a system, and its system file.

@@ -131,6 +131,9 @@ pub struct Coverage {
     pub not_reached: u64,
     /// How often any of them was played completely.
     pub plays: u64,
+    /// In how many of those plays a node installed a snapshot, as far as the system file can tell.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub with_snapshot: u64,
     /// The result of each scenario that began, by name.
     pub results: BTreeMap<String, ScenarioResult>,
 }
@@ -232,6 +235,10 @@ impl Summary {
         };
         self.findings.iter().flat_map(lines).collect()
     }
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
@@ -337,6 +344,7 @@ fn coverage(state: &State) -> Vec<Coverage> {
         row.played += u64::from(plays.complete > 0);
         row.not_reached += u64::from(plays.complete == 0 && plays.tries > 0);
         row.plays += plays.complete;
+        row.with_snapshot += plays.with_snapshot;
         let result = match (plays.has_failed, plays.has_passed) {
             (true, _) => ScenarioResult::Failed,
             (false, false) => ScenarioResult::NotReached,

@@ -10,6 +10,10 @@ use serde::{Deserialize, Serialize};
 const STEP: Duration = Duration::from_millis(100);
 /// A first start that takes more seconds than this is mostly setup.
 const RESTART_MAX: f64 = 5.0;
+/// The most seconds that stand for T while no failover is known. A slow start says nothing about it.
+const ASSUMED_FAILOVER_MAX: f64 = 2.0;
+/// Even a quick system gets so long to fail over, because a busy host can delay an election.
+const FAILOVER_LIMIT_MIN: Duration = Duration::from_secs(10);
 /// The most seconds that stand for T in a short wait.
 const MOMENT_MAX: f64 = 3.0;
 
@@ -48,11 +52,11 @@ pub(super) struct MissedFailover {
 }
 
 impl Timing {
-    /// Returns a multiple of T, the longest failover time. While none is known, a start takes its
-    /// place.
+    /// Returns a multiple of T, the longest failover time. While none is known, a quick start
+    /// takes its place.
     pub(super) fn t(&self, factor: f64) -> Duration {
         let longest_failover = self.takeovers().reduce(f64::max);
-        let seconds = longest_failover.unwrap_or_else(|| self.start.min(RESTART_MAX));
+        let seconds = longest_failover.unwrap_or_else(|| self.start.min(ASSUMED_FAILOVER_MAX));
         rounded(factor * seconds.clamp(0.5, 120.0))
     }
 
@@ -96,6 +100,11 @@ impl Timing {
             (5.0, (1.5 * self.longest_wait).clamp(10.0, 60.0))
         };
         self.t(factor).max(rounded(measured.max(3.0 * self.start)))
+    }
+
+    /// Returns how long to wait for a failover that may never come. No node has to start for it.
+    pub(super) fn failover_limit(&self) -> Duration {
+        self.t(5.0).max(FAILOVER_LIMIT_MIN).min(self.wait_limit())
     }
 
     /// Whether scenarios wait for a cluster in the same way with both timings.

@@ -31,7 +31,7 @@ use serde_json::Value;
 pub(crate) use self::existing::ExistingNode;
 pub(crate) use self::node::{NodeSpec, StartOrder, Tmp};
 use self::roles::Roles;
-pub use self::search::SearchRules;
+pub use self::search::{SearchRules, Snapshots};
 use super::clients::{self, ClientSpec};
 use super::hooks::Hook;
 use super::invariants::StatusRules;

@@ -5,11 +5,11 @@
 
 use serde_json::{Value, json};
 
-use crate::search::crash_points::{CrashPoint, ELECTION, inject_at, with_entries};
-use crate::search::scenario::{Family, Scenario, VICTIM, Writer, fault, heal, inject, name, timed};
+use crate::search::crash_points::{CATCH_UP, CrashPoint, ELECTION, inject_at, with_entries};
+use crate::search::scenario::{Family, Scenario, VICTIM, Writer, heal, inject, name};
 
-/// The victim misses so many writes before it catches up.
-const MISSED_WRITES: u32 = 100;
+/// A catch-up replaces the files that other threads use, so its operations are held first.
+const CATCH_UP_WEIGHT: f64 = 4.0;
 
 /// Returns two scenarios for each point. The other nodes must be a majority without the victim.
 pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario> {
@@ -26,6 +26,7 @@ pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario>
     for (point, entry) in with_entries(writer, points).iter().filter(|it| it.0.phase != ELECTION) {
         let CrashPoint { phase, on, files, .. } = point;
         let stall = json!({ "disk": { "node": VICTIM, "on": on, "files": files, "stall": true } });
+        let phase_weight = if phase == CATCH_UP { CATCH_UP_WEIGHT } else { 1.0 };
         for (overlap, rest_of_scenario) in &overlaps {
             let steps = vec![
                 name("victim", &writer.follower()),
@@ -38,8 +39,8 @@ pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario>
                 [format!("hold across {overlap}"), format!("{on} of {files}"), phase.clone()];
             all.push(Scenario {
                 choices: choices.into(),
-                weight: 2.0 * point.weight(),
-                ..writer.scenario(Family::CrashPoint, words, steps)
+                weight: phase_weight * point.weight(),
+                ..writer.scenario(Family::Hold, words, steps)
             });
         }
     }
@@ -48,8 +49,7 @@ pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario>
 
 /// The victim falls behind and returns. After the hold it restarts, and a majority needs it.
 fn catch_up(writer: &Writer<'_>) -> Vec<Value> {
-    let mut away = timed(writer.timing.t(3.0), fault("partition", VICTIM));
-    away[0]["until"] = json!({ "served": { "writes": MISSED_WRITES, "without": VICTIM } });
+    let away = writer.miss_many_writes("partition");
     let exposed = writer.expose(&writer.follower());
     [away, writer.wait(1.5), heal(VICTIM), writer.run_on(), exposed].concat()
 }

@@ -25,6 +25,8 @@ const FAULT_TIME_MIN: Duration = Duration::from_millis(500);
 const ANY_CLUSTER_PROBABILITY: f64 = 0.25;
 /// A rest takes longer than most scenarios, so it is chosen less often than the other waits.
 const REST_PROBABILITY: f64 = 0.5;
+/// The probability that a stalled disk holds only one kind of file operation.
+const HOLD_PROBABILITY: f64 = 0.5;
 /// How much each active fault adds to the probability that a move is a heal.
 const HEAL_PROBABILITY_PER_FAULT: f64 = 0.35;
 
@@ -152,6 +154,10 @@ impl<'a> Combination<'a> {
             *place = target.into();
         }
 
+        if options["stall"] == true {
+            self.narrow_to_one_operation(&mut options, random);
+        }
+
         let words = format!("{} {}", entry.kind, in_line(&options));
         let fault = json!({ &entry.kind: options });
         let time =
@@ -180,6 +186,17 @@ impl<'a> Combination<'a> {
         self.add(words, steps);
     }
 
+    /// Lets a stalled disk hold only one kind of file operation, so that other threads overtake it.
+    fn narrow_to_one_operation(&self, options: &mut Value, random: &mut Random) {
+        let points = self.jobs.state.points.as_deref().unwrap_or_default();
+        if let Some(point) = random.pick(points)
+            && random.chance(HOLD_PROBABILITY)
+        {
+            options["on"] = point.on.as_str().into();
+            options["files"] = point.files.as_str().into();
+        }
+    }
+
     /// Waits for the moment of the next move. No event has to come, because a majority may be down.
     fn add_wait(&mut self, random: &mut Random) {
         let writer = self.writer;
@@ -203,7 +220,7 @@ impl<'a> Combination<'a> {
                 )
             }
             (5..8, ..) => ("some writes".into(), until(2.0, json!({ "served": { "writes": 5 } }))),
-            (8, ..) => ("many writes".into(), until(3.0, json!({ "served": { "writes": 100 } }))),
+            (8, ..) => ("many writes".into(), writer.many_writes()),
             (9, ..) => ("long".into(), writer.wait(1.5)),
             (10, ..) if writer.subject.allows(REST) && random.chance(REST_PROBABILITY) => {
                 ("a rest of the clients".into(), rest())

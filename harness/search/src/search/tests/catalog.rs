@@ -11,6 +11,7 @@ use super::{record, subject, timing};
 use crate::search::catalog::{Requests, scenarios};
 use crate::search::choice::Chooser;
 use crate::search::crash_points::CrashPoint;
+use crate::search::gaps::skipped;
 use crate::search::job::{Job, Jobs};
 use crate::search::random::Pool;
 use crate::search::record::{Line, Outcome, Played, Purpose};
@@ -303,4 +304,12 @@ fn search_of_a_library_spends_most_clusters_on_its_responses() {
     let on_store = jobs.iter().filter(|job| !job.scenarios[0].family.loses_responses()).count();
     assert!((1..5).contains(&on_store), "{on_store}");
     assert_eq!(jobs[0].purpose, Purpose::Explore(Family::Commit));
+}
+
+#[test]
+fn report_names_the_rare_requests_that_no_scenario_aims_at() {
+    let rare_requests = ["HELLO", "POST"].map(String::from).into();
+    let state = State { requests: requests(), rare_requests, ..State::default() };
+    let lines = skipped(&subject("etcd"), &state);
+    assert!(lines.iter().any(|line| line.ends_with("a rare request: HELLO")), "{lines:?}");
 }

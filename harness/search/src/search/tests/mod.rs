@@ -7,6 +7,7 @@ mod findings;
 mod outages;
 mod random;
 mod settings;
+mod snapshots;
 mod time;
 
 use std::collections::BTreeMap;
@@ -61,6 +62,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         schedule: None,
         points: Vec::new(),
         requests: Default::default(),
+        rare_requests: Default::default(),
         unsupported: Vec::new(),
         pointless: Default::default(),
         copies: None,

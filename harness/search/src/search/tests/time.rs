@@ -9,7 +9,7 @@ use crate::search::confirming::before_exploring;
 use crate::search::job::Jobs;
 use crate::search::needs::Needs;
 use crate::search::record::{Line, Purpose, Record};
-use crate::search::scenario::Family;
+use crate::search::scenario::{Family, Writer};
 use crate::search::stalls::Stall;
 use crate::search::state::State;
 use crate::search::timing::{MissedFailover, Timing};
@@ -149,4 +149,19 @@ fn last_cluster_ends_its_faults_before_the_search_ends_and_is_still_valid() {
     };
     assert_eq!(duration(25.0), 22);
     assert!(duration(0.0) < 22);
+}
+
+#[test]
+fn slow_start_stretches_only_the_waits_for_a_restart() {
+    let subject = subject("etcd");
+    let waits = |start| {
+        let timing = Timing { start, rate: 400.0, ..Timing::default() };
+        let writer = Writer::all(&subject, &timing)[0];
+        let routed = subject.default_setup().with("clients.routing", "leader");
+        let load = subject.load_of(&routed, &timing, 0, &Needs::default());
+        let others = json!([writer.wait(2.0), writer.fall_behind("leader", "kill"), load]);
+        (timing.wait_limit().as_secs(), others)
+    };
+    assert_eq!((waits(2.0).0, waits(16.0).0), (10, 48));
+    assert_eq!(waits(2.0).1, waits(16.0).1);
 }

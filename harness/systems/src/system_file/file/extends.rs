@@ -15,6 +15,9 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     if let Some(own) = all.get("clients") {
         forget_replaced_clients(&mut inherited, own);
     }
+    if let Some(own) = all.get("with") {
+        forget_unreachable_snapshots(&mut inherited, own);
+    }
     inherited.retain(|key, _| key != "name" && !all.contains_key(key));
     if inherited.is_empty() {
         return Ok(text.into());
@@ -53,6 +56,15 @@ fn forget_replaced_clients(inherited: &mut Mapping, own: &Value) {
     }
 }
 
+/// Removes `search.snapshots` if it sets a key that the file's own `with` lacks.
+fn forget_unreachable_snapshots(inherited: &mut Mapping, own: &Value) {
+    let Some(Value::Mapping(search)) = inherited.get_mut("search") else { return };
+    let settings = search.get("snapshots").and_then(|it| it["with"].as_mapping());
+    if settings.is_some_and(|settings| settings.keys().any(|key| own.get(key).is_none())) {
+        search.remove("snapshots");
+    }
+}
+
 fn yaml(value: &Value) -> String {
     serde_yaml::to_string(value).expect("what was read as YAML can be written")
 }
@@ -86,6 +98,23 @@ mod tests {
                 "extends: {base}\nclients: {{ counter: {{ stdio: {{ program: a }} }} }}"
             ))
             .unwrap();
+        }
+    }
+
+    #[test]
+    fn own_settings_need_no_snapshot_limit() {
+        for (base, with) in [
+            ("etcd", "{ program: a, pre_vote: true, serializable: false }"),
+            ("consul", "{ program: a, consistency: stale }"),
+            ("nomad", "{ program: a }"),
+            ("vault", "{ repeat_unseal: true }"),
+        ] {
+            let client = "clients: { counter: { stdio: { program: a } } }";
+            let inheriting = format!("extends: {base}\n{client}\n");
+            assert!(parse(&inheriting).unwrap().search.snapshots.is_some());
+            assert!(
+                parse(&format!("{inheriting}with: {with}")).unwrap().search.snapshots.is_none()
+            );
         }
     }
 

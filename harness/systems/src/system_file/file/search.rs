@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::{ClientSpec, Request, SystemFile};
+use crate::system_file::request::Pattern;
 
 /// What `faultline search` may vary, and what it must omit.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
@@ -26,6 +27,26 @@ pub struct SearchRules {
     pub damage: Option<String>,
     /// Keys of a workload's section `workload`, by client: `{ set-full: { eventual: true } }`.
     pub workloads: BTreeMap<String, Map<String, Value>>,
+    /// How to make a node catch up by a snapshot, and how to see that it did.
+    pub snapshots: Option<Snapshots>,
+}
+
+/// How to make a node catch up by a snapshot, and how to see that it did.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Snapshots {
+    /// Values for keys of `with`, under which a node that misses 100 writes needs a snapshot.
+    #[serde(default)]
+    pub with: BTreeMap<String, Value>,
+    /// The line that a node logs when it has installed a snapshot of another node.
+    log: Pattern,
+}
+
+impl Snapshots {
+    /// Whether a line of a node's log says that it has installed one.
+    pub fn is_installed_by(&self, line: &str) -> bool {
+        self.log.matches(line)
+    }
 }
 
 impl SystemFile {
@@ -88,7 +109,8 @@ impl SystemFile {
 
     /// Returns the errors in `search`, each with the path of its key.
     pub(super) fn search_errors(&self) -> Vec<(Vec<&str>, String)> {
-        let SearchRules { nodes, with, skip, upgrades, damage, workloads } = &self.search;
+        let SearchRules { nodes, with, skip, upgrades, damage, workloads, snapshots } =
+            &self.search;
         let mut found = Vec::new();
         if nodes.iter().any(|count| !(1..=NODES_MAX).contains(count)) {
             found.push((vec!["search", "nodes"], format!("must be from 1 to {NODES_MAX}")));
@@ -97,6 +119,10 @@ impl SystemFile {
             found.extend(
                 self.setting_error(name, values).map(|why| (vec!["search", "with", name], why)),
             );
+        }
+        for (name, value) in snapshots.iter().flat_map(|it| &it.with) {
+            let error = self.setting_error(name, std::slice::from_ref(value));
+            found.extend(error.map(|why| (vec!["search", "snapshots", "with", name], why)));
         }
 
         let clients = self.client_names();

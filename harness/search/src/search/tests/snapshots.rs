@@ -1,0 +1,69 @@
+//! Catching up by a snapshot: the settings of its scenarios, and what the report says about it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use faultline_spec::yaml::Setting;
+use serde_json::Value;
+
+use super::catalog::{explore, points};
+use super::{record, subject, timing};
+use crate::runner::Variant;
+use crate::search::catalog::scenarios;
+use crate::search::gaps::{gaps, skipped};
+use crate::search::record::{Line, Played, Purpose, Record};
+use crate::search::scenario::Family;
+use crate::search::subject::Subject;
+use crate::search::{Archive, Summary};
+
+#[test]
+fn catch_ups_and_file_operations_have_small_limits_and_other_families_have_both() {
+    for name in ["etcd", "consul", "nomad", "vault"] {
+        let jobs = explore(&subject(name), 60, |_| false);
+        let limits = |family| {
+            let of_family = jobs.iter().filter(|job| job.purpose == Purpose::Explore(family));
+            let limits = of_family.map(|job| &job.workload["system"]["with"]["snapshot_entries"]);
+            BTreeSet::from_iter(limits.map(Value::as_u64))
+        };
+        for family in [Family::CatchUp, Family::CrashPoint, Family::Hold] {
+            assert_eq!(limits(family), [Some(20)].into(), "{name}: {family:?}");
+        }
+        assert_eq!(limits(Family::Random), [None, Some(20)].into(), "{name}");
+    }
+}
+
+#[test]
+fn limit_that_the_user_sets_is_not_varied() {
+    let setting: Setting = "system.with.snapshot_entries=7".parse().unwrap();
+    let subject =
+        Subject::load(Path::new("nomad"), &[setting], Variant::default(), BTreeMap::new());
+    let all = scenarios(&subject.unwrap(), &timing(), Some(&points()), &Default::default());
+    let mut choices = all.iter().flat_map(|scenario| scenario.setup.choices());
+    assert!(!choices.any(|choice| choice.contains("snapshot_entries")));
+}
+
+#[test]
+fn report_counts_the_complete_scenarios_with_a_snapshot_or_says_that_there_was_none() {
+    let subject = subject("etcd");
+    let place = tempfile::tempdir().unwrap();
+    let mut archive = Archive::open(place.path(), false).unwrap();
+    archive.append(&Line::Scenarios(vec![(Family::CatchUp, "away".into())])).unwrap();
+    let mut play = |has_snapshot, missed: Option<&str>| {
+        let missed = missed.map(String::from);
+        let played = Played { name: "away".into(), has_snapshot, missed, ..Played::default() };
+        let run = record(Purpose::Explore(Family::CatchUp), &Value::Null, &[]);
+        archive.append(&Line::Run(Box::new(Record { scenarios: vec![played], ..run }))).unwrap();
+
+        let says_none = skipped(&subject, &archive.state).iter().any(|it| it.contains("snapshot"));
+        (Summary::of(&archive, &Default::default()).coverage[0].with_snapshot, says_none)
+    };
+    assert_eq!(play(false, None), (0, true));
+    assert_eq!(play(true, Some("kill: no effect")), (0, true));
+    assert_eq!(play(true, None), (1, false));
+}
+
+#[test]
+fn cluster_without_snapshot_settings_is_told_about_them() {
+    let has_advice = |name| gaps(&subject(name)).iter().any(|gap| gap.contains("snapshots:"));
+    assert_eq!(["galera", "etcd", "postgres"].map(has_advice), [true, false, false]);
+}

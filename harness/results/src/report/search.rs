@@ -246,15 +246,18 @@ fn covered(summary: &Summary, with_metrics: bool) -> Vec<String> {
     lines
 }
 
-/// Says in how many scenarios of each family a node installed a snapshot, if any did.
+/// Says how often a scenario of each family was played with a snapshot, if any was.
 fn snapshots(summary: &Summary) -> Option<String> {
     let families = Vec::from_iter(summary.coverage.iter().filter(|it| it.with_snapshot > 0));
     if families.is_empty() {
         return None;
     }
-    let total = counted(families.iter().map(|it| it.with_snapshot).sum::<u64>(), "scenario");
-    let each = families.iter().map(|it| format!("{} of {}", it.with_snapshot, it.family));
-    Some(format!("a node installed a snapshot in {total}: {}", Vec::from_iter(each).join(", ")))
+    let total = counted(families.iter().map(|it| it.with_snapshot).sum::<u64>(), "time");
+    let each = families.iter().map(|it| format!("{} in {}", it.with_snapshot, it.family));
+    Some(format!(
+        "a node installed a snapshot during a scenario {total}: {}",
+        Vec::from_iter(each).join(", ")
+    ))
 }
 
 /// Returns what the time was spent on, in seconds and in percent, the largest part first.

@@ -30,6 +30,9 @@ const LIFE_STARTS_MIN: f64 = 5.0;
 const LIFE_STARTS_MAX: f64 = 12.0;
 /// The upper bound is at least so many seconds, however quickly a cluster starts.
 const ALLOWED_LIFE_SECONDS: f64 = 40.0;
+/// The scenarios of a cluster take at least so many times as long as its start and final checks.
+/// Those of a broker wait half a minute for redeliveries.
+const LIFE_OVERHEADS_MIN: f64 = 2.0;
 /// If a library is under test, the faults of its store get only this fraction of their weight.
 const STORE_WEIGHT_FACTOR: f64 = 0.25;
 /// The first estimate for a swarm on a system from a system file.
@@ -152,13 +155,15 @@ impl Chooser<'_> {
     }
 
     /// Returns how long a cluster should live. Every family should have had its turn after a third
-    /// of the search, unless most of that time would go to starts.
+    /// of the search, unless most of that time would go to starts and final checks.
     fn cluster_seconds(&self, family: Family) -> f64 {
         let turns = if self.attempts(family) < ATTEMPTS_MAX { 1.0 } else { 2.0 };
         let time = self.jobs.time.as_secs_f64() * (1 + self.jobs.running.len()) as f64;
         let turn = turns * time * family.weight() / SEARCH_SECONDS_PER_WEIGHT;
         let start = self.jobs.state.timing.start;
-        turn.clamp(LIFE_STARTS_MIN * start, (LIFE_STARTS_MAX * start).max(ALLOWED_LIFE_SECONDS))
+        let longest = (LIFE_STARTS_MAX * start).max(ALLOWED_LIFE_SECONDS);
+        let overhead = self.jobs.state.overhead.unwrap_or_default();
+        turn.clamp(LIFE_STARTS_MIN * start, longest).max(LIFE_OVERHEADS_MIN * overhead)
     }
 
     /// Whether a scenario can start now.

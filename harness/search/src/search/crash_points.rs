@@ -25,7 +25,7 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(2);
 /// The shortest wait for a point.
 const POINT_WAIT_MIN: Duration = Duration::from_secs(5);
 /// The phase in which nothing but clients keep a node busy.
-const LOAD: &str = "load";
+pub(super) const LOAD: &str = "load";
 pub(super) const CATCH_UP: &str = "catch-up";
 pub(super) const ELECTION: &str = "an election";
 
@@ -57,7 +57,9 @@ impl CrashPoint {
 
 /// Returns the step that waits for a file operation, and injects a fault there.
 pub(super) fn inject_at(writer: &Writer<'_>, file: &Value, fault: &Value) -> Vec<Value> {
-    let mut step = await_event(json!({ "file": file }), writer.timing.t(2.0).max(POINT_WAIT_MIN));
+    // The operations of a recovery may come at the end of a slow start.
+    let limit = writer.timing.t(2.0).max(writer.timing.restart()).max(POINT_WAIT_MIN);
+    let mut step = await_event(json!({ "file": file }), limit);
     step[0]["inject"] = json!([fault]);
     step
 }

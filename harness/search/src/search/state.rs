@@ -64,6 +64,9 @@ pub struct State {
     pub(super) clock: f64,
     /// The seconds that runs took before their first operation.
     pub(super) starting: f64,
+    /// The fewest seconds that an exploring run took for its start and its final checks. The mean
+    /// would include stalls.
+    pub(super) overhead: Option<f64>,
     /// The seconds of the runs that had a stall.
     pub(super) stalled: f64,
     /// The number of attempts that were repeated on a slow host.
@@ -229,6 +232,7 @@ impl State {
 
         self.add_situations(record);
         self.count_run(record);
+        self.note_overhead(record);
         for suspicion in self.suspicions_of(record) {
             tally(&mut self.suspicions, suspicion, record);
         }
@@ -292,6 +296,15 @@ impl State {
         };
         spent.new_seconds +=
             record.scenarios.iter().filter(is_new).map(|it| it.seconds).sum::<f64>();
+    }
+
+    fn note_overhead(&mut self, record: &Record) {
+        // The scenario of a swarm lasts for its whole run.
+        let has_rules = matches!(record.purpose, Purpose::Explore(it) if it != Family::Swarm);
+        if has_rules && record.outcome == Outcome::Checked && record.violations.is_empty() {
+            let own = record.took - record.scenarios.iter().map(|it| it.seconds).sum::<f64>();
+            self.overhead = Some(self.overhead.map_or(own, |least| least.min(own)));
+        }
     }
 
     /// Remembers the first possible violation, and the first run that lacked evidence.

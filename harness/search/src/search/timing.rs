@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 const STEP: Duration = Duration::from_millis(100);
 /// A first start that takes more seconds than this is mostly setup.
 const RESTART_MAX: f64 = 5.0;
-/// The most seconds that stand for T while no failover is known. A slow start says nothing about it.
+/// The most seconds that stand for T while no failover is known, however slow a start is.
 const ASSUMED_FAILOVER_MAX: f64 = 2.0;
 /// Even a quick system gets so long to fail over, because a busy host can delay an election.
 const FAILOVER_LIMIT_MIN: Duration = Duration::from_secs(10);
@@ -63,6 +63,11 @@ impl Timing {
     /// Returns a wait that only separates two steps, and so need not grow with a slow failover.
     pub(super) fn moment(&self, factor: f64) -> Duration {
         self.t(factor).min(rounded(factor * MOMENT_MAX))
+    }
+
+    /// Returns the time in which a node has read its files after a restart.
+    pub(super) fn restart(&self) -> Duration {
+        rounded(2.0 * self.start.min(RESTART_MAX))
     }
 
     /// Guesses how long a scenario takes: two failovers, a restart and some moments.

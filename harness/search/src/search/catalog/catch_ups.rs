@@ -16,7 +16,10 @@ pub(super) fn catch_ups(writer: &Writer<'_>) -> Vec<Scenario> {
         let needed = [writer.depend_on(&victim), heal("all"), writer.expose_again()];
         let endings = [
             ("returns", [writer.ready(), writer.run_on(), writer.expose(&victim)].concat()),
-            ("returns as the clients rest", [rest(), writer.expose(&victim)].concat()),
+            (
+                "returns as the clients rest",
+                [rest(), writer.ready(), writer.expose(&victim)].concat(),
+            ),
             ("returns as another node is killed", needed.concat()),
         ];
         for fault in ["partition", "kill"] {

@@ -10,6 +10,7 @@ use faultline_spec::yaml::in_line;
 use serde_json::{Value, json};
 
 use super::pool::{Effect, Entry, Pool};
+use crate::search::crash_points::LOAD;
 use crate::search::job::Jobs;
 use crate::search::scenario::{
     Family, INSTANT, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, rest, timed, wait,
@@ -136,10 +137,13 @@ impl<'a> Combination<'a> {
         !self.used.iter().any(|used| conflicts(used, entry) || conflicts(entry, used))
     }
 
+    fn has_healthy_majority(&self) -> bool {
+        2 * self.active.len() < self.writer.voters()
+    }
+
     /// Returns the targets that are resolved when the fault begins.
     fn unnamed_targets(&self) -> Vec<&'static str> {
-        let has_healthy_majority = 2 * self.active.len() < self.writer.voters();
-        let may_have_leader = self.writer.leader() == "leader" && has_healthy_majority;
+        let may_have_leader = self.writer.leader() == "leader" && self.has_healthy_majority();
         let all_run = self.active.iter().all(|(_, it)| it.effect == Effect::Impairs);
         let targets = [("leader", may_have_leader), ("all", all_run), ("any", all_run)];
         targets.into_iter().filter_map(|(target, applies)| applies.then_some(target)).collect()
@@ -189,7 +193,9 @@ impl<'a> Combination<'a> {
     /// Lets a stalled disk hold only one kind of file operation, so that other threads overtake it.
     fn narrow_to_one_operation(&self, options: &mut Value, random: &mut Random) {
         let points = self.jobs.state.points.as_deref().unwrap_or_default();
-        if let Some(point) = random.pick(points)
+        // Those of the other phases would seldom come.
+        let of_load = Vec::from_iter(points.iter().filter(|point| point.phase == LOAD));
+        if let Some(point) = random.pick(&of_load)
             && random.chance(HOLD_PROBABILITY)
         {
             options["on"] = point.on.as_str().into();
@@ -220,7 +226,7 @@ impl<'a> Combination<'a> {
                 )
             }
             (5..8, ..) => ("some writes".into(), until(2.0, json!({ "served": { "writes": 5 } }))),
-            (8, ..) => ("many writes".into(), writer.many_writes()),
+            (8, ..) if self.has_healthy_majority() => ("many writes".into(), writer.many_writes()),
             (9, ..) => ("long".into(), writer.wait(1.5)),
             (10, ..) if writer.subject.allows(REST) && random.chance(REST_PROBABILITY) => {
                 ("a rest of the clients".into(), rest())

@@ -249,7 +249,8 @@ fn learning_changes_the_order_of_scenarios_and_removes_only_crash_points() {
     let failover = timing().failover.into_keys().map(|fault| (fault, None)).collect();
     let no_failover = Timing { failover, ..timing() };
     let names = |all: Vec<Scenario>| {
-        let others = all.into_iter().filter(|it| it.family != Family::CrashPoint);
+        let others =
+            all.into_iter().filter(|it| ![Family::CrashPoint, Family::Hold].contains(&it.family));
         BTreeSet::from_iter(others.map(|it| it.name))
     };
     for (timing, points) in [(timing(), None), (timing(), Some(&no_syncs[..])), (no_failover, None)]

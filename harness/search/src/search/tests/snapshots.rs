@@ -34,7 +34,7 @@ fn catch_ups_and_file_operations_have_small_limits_and_other_families_have_both(
 
 #[test]
 fn limit_that_the_user_sets_is_not_varied() {
-    let setting: Setting = "system.with.snapshot_entries=7".parse().unwrap();
+    let setting = Setting::parse("system.with.snapshot_entries=7").unwrap();
     let subject =
         Subject::load(Path::new("nomad"), &[setting], Variant::default(), BTreeMap::new());
     let all = scenarios(&subject.unwrap(), &timing(), Some(&points()), &Default::default());

@@ -5,10 +5,12 @@ use serde_json::{Value, json};
 use super::catalog::jobs;
 use super::{record, subject, timing, workload};
 use crate::search::catalog::scenarios;
+use crate::search::choice::Chooser;
 use crate::search::confirming::before_exploring;
 use crate::search::job::Jobs;
 use crate::search::needs::Needs;
-use crate::search::record::{Line, Purpose, Record};
+use crate::search::random::Pool;
+use crate::search::record::{Line, Played, Purpose, Record};
 use crate::search::scenario::{Family, Writer};
 use crate::search::stalls::Stall;
 use crate::search::state::State;
@@ -164,4 +166,24 @@ fn slow_start_stretches_only_the_waits_for_a_restart() {
     };
     assert_eq!((waits(2.0).0, waits(16.0).0), (10, 48));
     assert_eq!(waits(2.0).1, waits(16.0).1);
+}
+
+#[test]
+fn cluster_with_long_final_checks_gets_more_scenarios() {
+    let subject = subject("etcd");
+    let returns = scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(40);
+    let catalog = Vec::from_iter(returns.zip(0..));
+    let count = |final_checks: f64| {
+        let mut state = State { timing: timing(), ..State::default() };
+        let scenarios = vec![Played { seconds: 6.0, ..Played::default() }];
+        let run = record(Purpose::Explore(Family::Random), &Value::Null, &[]);
+        state.add(&line(Record { took: 6.0 + final_checks, scenarios, ..run }));
+        let jobs = jobs(&subject, &state);
+        Chooser { jobs: &jobs, catalog: &catalog, pool: &Pool::of(&subject) }
+            .choose()
+            .unwrap()
+            .1
+            .len()
+    };
+    assert!(count(50.0) >= 2 * count(1.0));
 }

@@ -15,9 +15,7 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     if let Some(own) = all.get("clients") {
         forget_replaced_clients(&mut inherited, own);
     }
-    if let Some(own) = all.get("with") {
-        forget_unreachable_snapshots(&mut inherited, own);
-    }
+    forget_unreachable_snapshots(&mut inherited, &all);
     inherited.retain(|key, _| key != "name" && !all.contains_key(key));
     if inherited.is_empty() {
         return Ok(text.into());
@@ -56,11 +54,16 @@ fn forget_replaced_clients(inherited: &mut Mapping, own: &Value) {
     }
 }
 
-/// Removes `search.snapshots` if it sets a key that the file's own `with` lacks.
-fn forget_unreachable_snapshots(inherited: &mut Mapping, own: &Value) {
+/// Removes `search.snapshots` if its settings cannot take effect: the file has its own nodes, or
+/// its own `with` lacks one of them.
+fn forget_unreachable_snapshots(inherited: &mut Mapping, own: &Mapping) {
     let Some(Value::Mapping(search)) = inherited.get_mut("search") else { return };
-    let settings = search.get("snapshots").and_then(|it| it["with"].as_mapping());
-    if settings.is_some_and(|settings| settings.keys().any(|key| own.get(key).is_none())) {
+    let Some(settings) = search.get("snapshots").and_then(|it| it["with"].as_mapping()) else {
+        return;
+    };
+    let lacks = |key| own.get("with").is_some_and(|with| with.get(key).is_none());
+    let has_own_nodes = own.contains_key("node") || own.contains_key("roles");
+    if has_own_nodes || settings.keys().any(lacks) {
         search.remove("snapshots");
     }
 }
@@ -102,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn own_settings_need_no_snapshot_limit() {
+    fn own_settings_or_nodes_inherit_no_snapshot_limit() {
         for (base, with) in [
             ("etcd", "{ program: a, pre_vote: true, serializable: false }"),
             ("consul", "{ program: a, consistency: stale }"),
@@ -111,10 +114,11 @@ mod tests {
         ] {
             let client = "clients: { counter: { stdio: { program: a } } }";
             let inheriting = format!("extends: {base}\n{client}\n");
-            assert!(parse(&inheriting).unwrap().search.snapshots.is_some());
-            assert!(
-                parse(&format!("{inheriting}with: {with}")).unwrap().search.snapshots.is_none()
-            );
+            let has_limit =
+                |own| parse(&format!("{inheriting}{own}")).unwrap().search.snapshots.is_some();
+            assert!(has_limit(String::new()));
+            assert!(!has_limit(format!("with: {with}")));
+            assert!(!has_limit("node: { program: a }".into()));
         }
     }
 

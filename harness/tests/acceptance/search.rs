@@ -5,6 +5,7 @@ use std::process::Output;
 use rustix::process::Signal;
 use serde_json::Value;
 
+use crate::installed::installed;
 use crate::scheduler::{CLUSTER, Permit};
 use crate::sequences::store;
 use crate::support::{Place, check, expect, has_namespaces, signal};
@@ -136,4 +137,24 @@ fn search_stops_if_a_run_without_faults_cannot_pass() {
     let Some(place) = store() else { return };
     place.file("system.yaml", &place.read("system.yaml").replace("text | int", "body.count"));
     check(&place, &["search", "system.yaml"], 3, &["without faults cannot pass", "read"]);
+}
+
+#[test]
+fn member_of_etcd_that_is_kept_away_installs_a_snapshot_and_the_report_says_so() {
+    if !installed("etcd") || !has_namespaces() {
+        return;
+    }
+    // Only kills are left, so that the catch-ups come early.
+    let skipped = "skip: [rw-register, stream, lease, lock, '3.5.1', partition, pause, terminate, \
+                   responses, disk, power_loss, clock, connections, hook, rest]";
+    let system = include_str!("../../../workloads/systems/etcd/system.yaml");
+    let place = Place::new();
+    place.file("system.yaml", &system.replace("skip: [rw-register]", skipped));
+    search_until(&place, "--jobs=2", Signal::INT, |log| {
+        let is_checked = |line: &&str| line.contains(r#""outcome":"checked""#);
+        log.lines().filter(is_checked).any(|line| line.contains(r#""has_snapshot":true"#))
+    });
+    let report = place.output(&["merge", "search", "--out", "whole"]).stdout;
+    let report = String::from_utf8_lossy(&report);
+    assert!(report.contains("in which a node installed a snapshot"), "{report}");
 }

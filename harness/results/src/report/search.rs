@@ -246,17 +246,16 @@ fn covered(summary: &Summary, with_metrics: bool) -> Vec<String> {
     lines
 }
 
-/// Says how often a scenario of each family was played with a snapshot, if any was.
+/// Says in how many scenarios of each family a node installed a snapshot, if in any.
 fn snapshots(summary: &Summary) -> Option<String> {
-    let families = Vec::from_iter(summary.coverage.iter().filter(|it| it.with_snapshot > 0));
-    if families.is_empty() {
+    let families = summary.coverage.iter().filter(|it| it.with_snapshot > 0);
+    let counts = Vec::from_iter(families.map(|it| format!("{} {}", it.family, it.with_snapshot)));
+    if counts.is_empty() {
         return None;
     }
-    let total = counted(families.iter().map(|it| it.with_snapshot).sum::<u64>(), "time");
-    let each = families.iter().map(|it| format!("{} in {}", it.with_snapshot, it.family));
     Some(format!(
-        "a node installed a snapshot during a scenario {total}: {}",
-        Vec::from_iter(each).join(", ")
+        "scenarios in which a node installed a snapshot, with repeats: {}",
+        counts.join(", ")
     ))
 }
 

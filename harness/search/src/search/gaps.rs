@@ -14,8 +14,8 @@ const TLS_ADVICE: &str = "TLS hides their requests, so faults hit them only by p
     choose TLS by themselves: turn it off with `sslmode=disable` for PostgreSQL, with \
     `ssl_disabled=True` or `sslMode=DISABLED` for MySQL, or with an http:// URL";
 
-const NO_SNAPSHOT: &str = "catching up by a snapshot: no node logged `search.snapshots.log` in a \
-    complete scenario; raise --time, or lower the limits";
+const NO_SNAPSHOT: &str = "catching up by a snapshot: no node logged the line of \
+    `search.snapshots.log` during a complete scenario";
 
 /// The most kinds of request that one sentence names.
 const NAMES_MAX: usize = 8;

@@ -120,9 +120,8 @@ impl SystemFile {
                 self.setting_error(name, values).map(|why| (vec!["search", "with", name], why)),
             );
         }
-        for (name, value) in snapshots.iter().flat_map(|it| &it.with) {
-            let error = self.setting_error(name, std::slice::from_ref(value));
-            found.extend(error.map(|why| (vec!["search", "snapshots", "with", name], why)));
+        if let Some(snapshots) = snapshots {
+            found.extend(self.snapshot_errors(snapshots));
         }
 
         let clients = self.client_names();
@@ -146,6 +145,25 @@ impl SystemFile {
         found
     }
 
+    fn snapshot_errors<'a>(&self, snapshots: &'a Snapshots) -> Vec<(Vec<&'a str>, String)> {
+        let mut found = Vec::new();
+        for (name, value) in &snapshots.with {
+            // `search.with` takes lists, so one is easily written here too.
+            let is_stray_list =
+                value.is_array() && !self.with.get(name).is_some_and(Value::is_array);
+            let error = if is_stray_list {
+                Some("give one value, not a list".into())
+            } else {
+                self.setting_error(name, std::slice::from_ref(value))
+            };
+            found.extend(error.map(|why| (vec!["search", "snapshots", "with", name], why)));
+        }
+        if snapshots.is_installed_by("") {
+            found.push((vec!["search", "snapshots", "log"], "must not match an empty line".into()));
+        }
+        found
+    }
+
     fn setting_error(&self, name: &str, values: &[Value]) -> Option<String> {
         if !self.with.contains_key(name) {
             return Some(format!("`{name}` has no default in `with`"));
@@ -155,5 +173,32 @@ impl SystemFile {
         }
         let chosen = |value: &Value| BTreeMap::from([(name.to_string(), value.clone())]);
         values.iter().find_map(|value| self.problem(None, &chosen(value), None))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn snapshots_need_one_value_for_a_declared_setting_and_a_selective_pattern() {
+        let parse = |snapshots: &str| {
+            let text = format!(
+                "extends: redis\nwith: {{ limit: 9 }}\nnode: {{ program: a }}\nversions: {{}}\n\
+                 search: {{ snapshots: {snapshots} }}"
+            );
+            SystemFile::parse(Path::new("s.yaml"), &text, "/".into()).map_err(|it| it.to_string())
+        };
+        parse("{ with: { limit: 2 }, log: installed }").unwrap();
+        for (snapshots, why) in [
+            ("{ with: { limit: [2, 3] }, log: installed }", "not a list"),
+            ("{ with: { limits: 2 }, log: installed }", "has no default"),
+            ("{ log: '' }", "an empty line"),
+        ] {
+            let error = parse(snapshots).unwrap_err();
+            assert!(error.contains("s.yaml:5") && error.contains(why), "{error}");
+        }
     }
 }

@@ -195,6 +195,21 @@ fn node_has_its_own_name_and_tmp_and_reboots_after_a_power_loss() {
 }
 
 #[test]
+fn node_that_could_mount_its_own_proc_still_can_after_a_reboot() {
+    if !can_lose_power() {
+        return;
+    }
+    let place = Place::new();
+    let script = "unshare --user --map-current-user --pid --fork --mount-proc true 2>/dev/null\n\
+         echo up $?; exec sleep 99";
+    machine(&place, script, "", 1, &fault("200ms", "power_loss: { node: n1 }"));
+    run(&place);
+    let [first, rebooted] =
+        ["n1.1", "n1.2"].map(|it| place.read(&format!("runs/latest/logs/{it}.log")));
+    assert_eq!(first, rebooted);
+}
+
+#[test]
 fn disk_stays_full_through_a_restart_and_allows_overwrites() {
     if !can_lose_power() {
         return;

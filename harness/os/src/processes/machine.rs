@@ -86,11 +86,23 @@ impl Machine {
             visitor.returning(|| enter(&self.mounts).and_then(|()| clone_mounts(path)))
         };
         if self.boot.is_reboot {
-            attach(&file("boot_id")?, &places.boot_id)?;
+            replace_boot_id(&file("boot_id")?, &places.proc)?;
         }
         if self.boot.has_tmp_per_node {
             self.tmp.cover(&places.tmp, &file("tmp")?)?;
         }
         enter(&self.uts)
     }
+}
+
+/// Mounts a file over the boot id in a `/proc`.
+///
+/// Linux lets a sandbox such as `unshare --mount-proc` mount its own `/proc` only while an
+/// unchanged one is mounted somewhere. So a spare copy is hidden below the one that the node sees.
+fn replace_boot_id(file: &OwnedFd, proc: &Path) -> io::Result<()> {
+    let spare = clone_mounts(proc)?;
+    let visible = clone_mounts(proc)?;
+    attach(&spare, &proc.join("sys"))?;
+    attach(&visible, proc)?;
+    attach(file, &proc.join("sys/kernel/random/boot_id"))
 }

@@ -25,17 +25,13 @@ pub(super) const SHARED_MEMORY: &str = "/dev/shm";
 pub struct Places {
     shared_memory: PathBuf,
     pub(super) tmp: PathBuf,
-    pub(super) boot_id: PathBuf,
+    pub(super) proc: PathBuf,
 }
 
 impl Places {
     /// `on_host` finds a path that the node sees.
     pub fn new(on_host: impl Fn(&str) -> PathBuf) -> Self {
-        Self {
-            shared_memory: on_host(SHARED_MEMORY),
-            tmp: on_host("/tmp"),
-            boot_id: on_host("/proc/sys/kernel/random/boot_id"),
-        }
+        Self { shared_memory: on_host(SHARED_MEMORY), tmp: on_host("/tmp"), proc: on_host("/proc") }
     }
 }
 

@@ -54,6 +54,10 @@ recover:
     exec: [sh, -c, "test -e ../data/sst_in_progress && echo -1 || sh position"]
     value: output | split(':') | last | int
 leader: none
+
+# Its transactions allow write skew, by design.
+search: { workloads: { list-append: { consistency: snapshot-isolation } } }
+
 clients:
   list-append: { mysql: { isolation: repeatable-read } }
   register: { mysql: { isolation: repeatable-read } }

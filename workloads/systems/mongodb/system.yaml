@@ -37,6 +37,9 @@ ready:
 # The new primary logs this once it accepts writes.
 leader: { log: '"Transition to primary complete.*"term":(\d+)' }
 
+# Its transactions allow write skew, by design.
+search: { workloads: { list-append: { consistency: snapshot-isolation } } }
+
 clients:
   register:
     stdio:

@@ -13,11 +13,13 @@ use serde_json::{Value, json};
 
 use crate::runner::{Build, Variant};
 
-/// The hashes of built-in system files, each with its hash in 2852b448. They have only gained a
-/// setting that is off by default, so the campaigns and searches of that release can be resumed.
-const RELEASED_FILES: [(&str, &str); 4] = [
+/// The hashes of built-in system files, each with its hash in 2852b448. They have changed only for
+/// searches, and start their nodes as before. So what that release has stored can be resumed.
+const RELEASED_FILES: [(&str, &str); 6] = [
     ("c50dc9469c40606e", "5327733cc1d803bb"), // consul
     ("05b415de7b17cb4e", "b2482b65c20a1242"), // etcd
+    ("e352ed9efa10d902", "eed327f4a7874518"), // galera
+    ("bbd6b1b58a8d6133", "bef3a703bbafa7d3"), // mongodb
     ("dc482cfeba35ef0a", "73a9df7b36f05d2b"), // nomad
     ("ef32572f9e303b98", "ad30aa45f2c19553"), // vault
 ];
@@ -157,9 +159,9 @@ mod tests {
 
     /// If a change of such a file starts its nodes as before, update its row. Otherwise remove it.
     #[test]
-    fn built_in_files_with_snapshot_limits_count_as_their_released_versions() {
-        let hashes =
-            ["consul", "etcd", "nomad", "vault"].map(|it| hash(BuiltIn::find(it).unwrap().text));
+    fn built_in_files_that_changed_only_for_searches_count_as_their_released_versions() {
+        let hashes = ["consul", "etcd", "galera", "mongodb", "nomad", "vault"]
+            .map(|it| hash(BuiltIn::find(it).unwrap().text));
         assert_eq!(hashes.map(as_released), RELEASED_FILES.map(|(_, released)| released));
     }
 }

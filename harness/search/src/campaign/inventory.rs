@@ -13,17 +13,6 @@ use serde_json::{Value, json};
 
 use crate::runner::{Build, Variant};
 
-/// The hashes of built-in system files, each with its hash in 2852b448. They have changed only for
-/// searches, and start their nodes as before. So what that release has stored can be resumed.
-const RELEASED_FILES: [(&str, &str); 6] = [
-    ("c50dc9469c40606e", "5327733cc1d803bb"), // consul
-    ("05b415de7b17cb4e", "b2482b65c20a1242"), // etcd
-    ("e352ed9efa10d902", "eed327f4a7874518"), // galera
-    ("bbd6b1b58a8d6133", "bef3a703bbafa7d3"), // mongodb
-    ("dc482cfeba35ef0a", "73a9df7b36f05d2b"), // nomad
-    ("ef32572f9e303b98", "ad30aa45f2c19553"), // vault
-];
-
 /// The hashes of the inputs of a system, by name. Several files may have the same name.
 pub(crate) type Hashes = BTreeMap<String, BTreeSet<String>>;
 
@@ -57,7 +46,7 @@ impl Inventory {
 
         let files = match (SystemFile::of(system), &system.maelstrom) {
             (Some(file), _) => {
-                texts.push(("the system file", file.text.clone()));
+                texts.push(("the system file", file.fingerprint_text.clone()));
                 texts.push(("`with` or `version`", choices(system).to_string()));
                 // An image that is missing fails the first run, with a better message.
                 let images = image_digests(system).unwrap_or_default();
@@ -93,8 +82,8 @@ impl Inventory {
     /// Adds inputs, and returns one hash of them.
     fn add(&mut self, texts: &[(&str, String)], files: &BTreeSet<PathBuf>) -> String {
         let name = |file: &Path| file.file_name().unwrap_or_default().to_string_lossy().into();
-        let hashed = |(name, text): &(&str, String)| (name.to_string(), as_released(hash(text)));
-        let mut inputs = Vec::from_iter(texts.iter().map(hashed));
+        let mut inputs =
+            Vec::from_iter(texts.iter().map(|(name, text)| (name.to_string(), hash(text))));
         inputs.extend(files.iter().map(|file| (name(file), self.hash_of(file))));
         let mut own = Hashes::new();
         for (name, hash) in inputs {
@@ -135,13 +124,6 @@ fn choices(system: &SystemSection) -> Value {
     json!([system.with, system.version, system.versions, system.next])
 }
 
-fn as_released(hash: String) -> String {
-    match RELEASED_FILES.iter().find(|(current, _)| *current == hash) {
-        Some((_, released)) => released.to_string(),
-        None => hash,
-    }
-}
-
 pub(super) fn hash(text: &str) -> String {
     short(&sha256(text.as_bytes()))
 }
@@ -149,19 +131,4 @@ pub(super) fn hash(text: &str) -> String {
 /// Returns the first 16 digits of a hash.
 pub(super) fn short(hash: &str) -> String {
     hash.chars().take(16).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use faultline_spec::shipped::BuiltIn;
-
-    use super::*;
-
-    /// If a change of such a file starts its nodes as before, update its row. Otherwise remove it.
-    #[test]
-    fn built_in_files_that_changed_only_for_searches_count_as_their_released_versions() {
-        let hashes = ["consul", "etcd", "galera", "mongodb", "nomad", "vault"]
-            .map(|it| hash(BuiltIn::find(it).unwrap().text));
-        assert_eq!(hashes.map(as_released), RELEASED_FILES.map(|(_, released)| released));
-    }
 }

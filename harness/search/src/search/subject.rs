@@ -154,7 +154,7 @@ impl Subject {
         }
         let hashes: Vec<_> =
             files.iter().map(|file| fingerprint(file).unwrap_or_default()).collect();
-        let text = self.file.as_ref().map_or(REFERENCE, |file| &file.text);
+        let text = self.file.as_ref().map_or(REFERENCE, |file| &file.fingerprint_text);
         let inputs = json!([text, hashes, images, self.overrides, self.variant.plant]);
         Ok(sha256(inputs.to_string().as_bytes())[..16].into())
     }

@@ -7,6 +7,7 @@ mod extends;
 mod node;
 mod prepare;
 mod problems;
+mod released;
 mod roles;
 mod search;
 
@@ -117,6 +118,9 @@ pub struct SystemFile {
     /// The text of the file.
     #[serde(skip)]
     pub text: String,
+    /// What stands for the text in the fingerprint of a build.
+    #[serde(skip)]
+    pub fingerprint_text: String,
     /// What was ignored or changed, if it was converted from a Compose file.
     #[serde(skip)]
     pub conversion_warnings: Vec<String>,
@@ -328,7 +332,10 @@ impl SystemFile {
             })?;
             // Parse again with the inherited sections, until there is nothing left to add.
             if completed != text {
-                return Self::parse(path, &completed, directory);
+                let mut file = Self::parse(path, &completed, directory)?;
+                file.fingerprint_text =
+                    extends::completed_as_released(text, base).unwrap_or(completed);
+                return Ok(file);
             }
         }
 
@@ -337,6 +344,7 @@ impl SystemFile {
         }
         file.directory = directory;
         file.text = text.to_string();
+        file.fingerprint_text = released::version_of(text).to_string();
         let problems = file.problems(&map);
         if problems.is_empty() { Ok(file) } else { Err(Diagnostics::new(path, text, problems)) }
     }

@@ -186,7 +186,8 @@ mod tests {
     fn snapshots_need_one_value_for_a_declared_setting_and_a_selective_pattern() {
         let parse = |snapshots: &str| {
             let text = format!(
-                "extends: redis\nwith: {{ limit: 9 }}\nnode: {{ program: a }}\nversions: {{}}\n\
+                "with: {{ limit: 9 }}\nnode: {{ program: a }}\nready: {{ tcp: {{ port: 1 }} }}\n\
+                 clients: {{ counter: {{ stdio: {{ program: a }} }} }}\n\
                  search: {{ snapshots: {snapshots} }}"
             );
             SystemFile::parse(Path::new("s.yaml"), &text, "/".into()).map_err(|it| it.to_string())

@@ -151,7 +151,7 @@ async fn refusals_of_redis_are_failures() {
     }
     check(&reader.perform(read(), LONG).await, Fail, "MASTERDOWN");
 
-    let cluster = RealServer::redis(&["--cluster-enabled", "yes"]).unwrap();
+    let (cluster, _) = redirects::server().unwrap();
     check(&client(cluster.port).perform(read(), LONG).await, Fail, "CLUSTERDOWN");
 }
 

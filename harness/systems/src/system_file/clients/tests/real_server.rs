@@ -174,6 +174,15 @@ fn postgres_programs() -> Option<PathBuf> {
     own.or_else(|| Some(find_program("postgres", None)?.parent()?.to_path_buf()))
 }
 
+/// Returns a port on which nothing listens, and which no other test gets for a minute.
+///
+/// The port is left in TIME_WAIT. The kernel does not hand out such a port, but a server can still
+/// bind it, with SO_REUSEADDR.
 pub(in super::super) fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let _client = TcpStream::connect(address).unwrap();
+    // The end that closes first is the one that waits.
+    drop(listener.accept().unwrap());
+    address.port()
 }

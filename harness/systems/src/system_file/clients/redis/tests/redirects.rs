@@ -5,8 +5,9 @@ use faultline_spec::workload::ObjectKind;
 
 use super::*;
 
-/// Starts a server in cluster mode, and returns it with the port of its cluster bus.
-fn server() -> Option<(RealServer, u16)> {
+/// Starts a server in cluster mode, and returns it with the port of its cluster bus. Redis would
+/// take its own port plus 10,000, which may be in use or too high.
+pub(super) fn server() -> Option<(RealServer, u16)> {
     let bus = free_port();
     let arguments = format!("--bind 127.0.0.1 --cluster-enabled yes --cluster-port {bus}");
     Some((RealServer::redis(&Vec::from_iter(arguments.split(' ')))?, bus))

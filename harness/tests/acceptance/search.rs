@@ -140,6 +140,17 @@ fn search_stops_if_a_run_without_faults_cannot_pass() {
 }
 
 #[test]
+fn store_that_serves_and_then_stalls_without_a_fault_is_searched_and_does_not_pass() {
+    let Some(place) = store() else { return };
+    with_few_faults(&place, ", disk");
+    let stalling = "send_response(200 if read() < 5 else 503)";
+    place.file("store.py", &place.read("store.py").replace("send_response(200)", stalling));
+    search_until(&place, "--jobs=1", Signal::INT, |log| log.contains(r#""explore""#));
+    assert!(log(&place, "search").contains(r#""explore""#), "{}", log(&place, "search"));
+    assert!(!place.output(&["merge", "search", "--out", "whole"]).status.success());
+}
+
+#[test]
 fn member_of_etcd_that_is_kept_away_installs_a_snapshot_and_the_report_says_so() {
     if !installed("etcd") || !has_namespaces() {
         return;

@@ -1,5 +1,6 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
+mod baseline;
 mod interrupted;
 mod requests;
 mod stalls;
@@ -14,8 +15,7 @@ use checker::analysis::{RunVerdict, Unknown};
 use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::{
-    commands, convergence, durable_copies, evidence, invariants, node_logs, nodes_alive, progress,
-    recovery,
+    commands, convergence, durable_copies, evidence, node_logs, nodes_alive, progress, recovery,
 };
 use checker::report::Report;
 use checker::verdict::{FaultReport, Verdict};
@@ -233,10 +233,7 @@ impl Observed<'_> {
     /// Adds the stall of the run, and what a learning run was meant to find out.
     fn fill_for_purpose(&self, record: &mut Record) {
         match self.job.purpose {
-            Purpose::Baseline => {
-                record.cannot_pass = self.why_cannot_pass(record);
-                return;
-            }
+            Purpose::Baseline => return self.fill_baseline(record),
             // A system need not fail over, but it has to recover.
             Purpose::Failover if self.final_outage().or_else(|| self.unready_node()).is_none() => {}
             _ => record.violations.extend(self.stall().cloned()),
@@ -253,22 +250,6 @@ impl Observed<'_> {
             Purpose::Failover | Purpose::Effects => record.pointless = self.pointless(),
             Purpose::Baseline | Purpose::Explore(_) | Purpose::Confirm => {}
         }
-    }
-
-    /// Says why a run without faults is unknown, unless that of later runs may differ: they may
-    /// have a quicker host, and their faults may reach an assertion or an invariant.
-    fn why_cannot_pass(&self, record: &Record) -> Option<String> {
-        let Outcome::Unknown(why) = &record.outcome else { return None };
-        let unknown = Unknown::of(self.run_verdict)?;
-        let may_need_faults = [commands::NAME, invariants::NAME].contains(&&*unknown.check.name);
-        let has_served = record.timing.rate > 0.0;
-        let may_differ = may_need_faults || unknown.is_due_to_host();
-        if has_served && may_differ {
-            return None;
-        }
-
-        let error = unknown.common_error().map(|it| format!(" (clients got: {})", it.reason));
-        Some(format!("{why}{}", error.unwrap_or_default()))
     }
 
     /// Whether the user has set the time limit of a check. A limit that the search has chosen gives

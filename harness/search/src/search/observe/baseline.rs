@@ -1,0 +1,58 @@
+//! Decides from a run without faults whether the search goes on.
+
+use std::collections::BTreeSet;
+
+use checker::analysis::Unknown;
+use checker::history::{self, Cause, View};
+use checker::properties::{commands, evidence, final_reads, invariants};
+
+use super::Observed;
+use crate::search::record::{Outcome, Record, UnknownCause};
+
+impl Observed<'_> {
+    pub(super) fn fill_baseline(&self, record: &mut Record) {
+        record.cannot_pass = self.why_cannot_pass(record);
+
+        // A system that stalls by itself has bugs to find. But if the search finds none, it still
+        // lacks the evidence that the system keeps serving.
+        let is_last_try = self.job.number > 0;
+        if is_last_try && record.cannot_pass.is_some() && self.has_stopped_serving() {
+            record.cannot_pass = None;
+            record.unknown_cause = Some(UnknownCause::Check(evidence::NAME.into()));
+        }
+    }
+
+    /// Says why a run without faults is unknown, unless that of later runs may differ: they may
+    /// have a quicker host, and their faults may reach an assertion or an invariant.
+    fn why_cannot_pass(&self, record: &Record) -> Option<String> {
+        let Outcome::Unknown(why) = &record.outcome else { return None };
+        let unknown = Unknown::of(self.run_verdict)?;
+        let may_need_faults = [commands::NAME, invariants::NAME].contains(&&*unknown.check.name);
+        let has_served = record.timing.rate > 0.0;
+        let may_differ = may_need_faults || unknown.is_due_to_host();
+        if has_served && may_differ {
+            return None;
+        }
+
+        let error = unknown.common_error().map(|it| format!(" (clients got: {})", it.reason));
+        Some(format!("{why}{}", error.unwrap_or_default()))
+    }
+
+    /// Whether the run is unknown because of its end, although the system file works: every kind
+    /// of operation was served at some time, and every response was understood.
+    fn has_stopped_serving(&self) -> bool {
+        let Some(unknown) = Unknown::of(self.run_verdict) else { return false };
+        let lacks_responses = [evidence::NAME, final_reads::NAME].contains(&&*unknown.check.name);
+
+        let operations = || self.history.views();
+        let served = BTreeSet::from_iter(operations().filter(is_served).map(|it| it.kind()));
+        let has_served_all = operations().all(|it| served.contains(it.kind()));
+        let has_understood_all = operations().all(|it| it.cause() != Some(Cause::NotUnderstood));
+        lacks_responses && has_served_all && has_understood_all
+    }
+}
+
+/// A refusal that depends on the state counts, such as that of a `cas` of the wrong value.
+fn is_served(operation: &View<'_>) -> bool {
+    operation.outcome() == history::Outcome::Ok || operation.cause() == Some(Cause::State)
+}

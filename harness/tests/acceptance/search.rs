@@ -1,5 +1,6 @@
 //! `faultline search`, on a store whose only bug needs a crash at one file operation.
 
+use std::cell::Cell;
 use std::process::Output;
 
 use rustix::process::Signal;
@@ -142,11 +143,19 @@ fn search_stops_if_a_run_without_faults_cannot_pass() {
 #[test]
 fn store_that_serves_and_then_stalls_without_a_fault_is_searched_and_does_not_pass() {
     let Some(place) = store() else { return };
-    with_few_faults(&place, ", disk");
-    let stalling = "send_response(200 if read() < 5 else 503)";
-    place.file("store.py", &place.read("store.py").replace("send_response(200)", stalling));
-    search_until(&place, "--jobs=1", Signal::INT, |log| log.contains(r#""explore""#));
-    assert!(log(&place, "search").contains(r#""explore""#), "{}", log(&place, "search"));
+    let failing_reads = "send_response(200 if self.command == 'POST' or read() < 20 else 503)";
+    place.file("store.py", &place.read("store.py").replace("send_response(200)", failing_reads));
+    let has_gone_on = || {
+        let trials = std::fs::read_dir(place.path().join("search/trials"));
+        let mut trials = trials.into_iter().flatten().flatten();
+        trials.any(|it| !it.file_name().to_string_lossy().starts_with("baseline"))
+    };
+    let went_on = Cell::new(false);
+    search_until(&place, "--jobs=1", Signal::INT, |_| {
+        went_on.set(went_on.get() || has_gone_on());
+        went_on.get()
+    });
+    assert!(went_on.get(), "{}", log(&place, "search"));
     assert!(!place.output(&["merge", "search", "--out", "whole"]).status.success());
 }
 

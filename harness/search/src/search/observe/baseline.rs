@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use checker::analysis::Unknown;
 use checker::history::{self, Cause, View};
 use checker::properties::{commands, evidence, final_reads, invariants};
+use checker::verdict::Verdict;
 
 use super::Observed;
 use crate::search::record::{Outcome, Record, UnknownCause};
@@ -41,8 +42,8 @@ impl Observed<'_> {
     /// Whether the run is unknown because of its end, although the system file works: every kind
     /// of operation was served at some time, and every response was understood.
     fn has_stopped_serving(&self) -> bool {
-        let Some(unknown) = Unknown::of(self.run_verdict) else { return false };
-        let lacks_responses = [evidence::NAME, final_reads::NAME].contains(&&*unknown.check.name);
+        let is_unknown = |name| self.check(name).is_some_and(|it| it.verdict == Verdict::Unknown);
+        let lacks_responses = is_unknown(evidence::NAME) || is_unknown(final_reads::NAME);
 
         let operations = || self.history.views();
         let served = BTreeSet::from_iter(operations().filter(is_served).map(|it| it.kind()));

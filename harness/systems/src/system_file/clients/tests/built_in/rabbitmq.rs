@@ -1,5 +1,6 @@
 //! The adapter of RabbitMQ.
 
+use super::super::real_server::free_port;
 use super::*;
 
 /// One node, with a name server of Erlang that ends with it.
@@ -45,10 +46,6 @@ impl Rabbit {
         let output = command.env("RABBITMQ_CTL_ERL_ARGS", flags).output().unwrap();
         assert!(output.status.success(), "{output:?}");
     }
-}
-
-fn free_port() -> u16 {
-    std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
 // One test, because a node takes seconds to start.

@@ -36,13 +36,17 @@ fn shell(place: &Place, wrapper: &[&str], script: &str) -> Output {
     scheduler::run(command.current_dir(place.path()), CLUSTER)
 }
 
-fn on_small_disk(place: &Place, command: &str) -> Output {
+fn shell_with_own_mounts(place: &Place, script: &str) -> Output {
     let flags = if rustix::process::getuid().is_root() { "-m" } else { "-rm" };
+    shell(place, &["unshare", flags], script)
+}
+
+fn on_small_disk(place: &Place, command: &str) -> Output {
     let (name, rest) = command.split_once(' ').unwrap();
     let script = format!(
         r#"mkdir -p disk; mount -t tmpfs -o size=16m none disk; "$0" {name} --out disk/out {rest}"#
     );
-    shell(place, &["unshare", flags], &script)
+    shell_with_own_mounts(place, &script)
 }
 
 #[track_caller]
@@ -80,6 +84,17 @@ time.sleep(999)'";
     let node = format!("/proc/{}", up["nodes"][0]["pid"]);
     place.wait_until("the node is gone", || !std::fs::exists(&node).unwrap());
     check(&place, &["down"], 4, &["short of file descriptors", "200 open files"]);
+}
+
+#[test]
+fn node_sees_more_entries_of_shared_memory_than_the_harness_can_open() {
+    let server = "test $(ls /dev/shm/*/file | wc -l) = 300 && echo started && sleep 999";
+    let Some(place) = place(server) else { return };
+    let script = r#"mount -t tmpfs none /dev/shm
+        for name in $(seq 300); do mkdir /dev/shm/$name; : >/dev/shm/$name/file; done
+        ulimit -n 200
+        "$0" with system.yaml --nodes 1 -- true"#;
+    expect(&place, &shell_with_own_mounts(&place, script), 0, &["PASS"]);
 }
 
 #[test]

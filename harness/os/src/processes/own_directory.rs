@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use rustix::fs::{CWD, Mode, OFlags, mkdirat, open, openat, symlinkat};
 use rustix::mount::{MoveMountFlags, move_mount};
 
-use super::private_directory::clone_mounts;
+use super::private_directory::clone_mounts_at;
 
 /// The largest file of the covered directory of which a node gets a copy.
 const COPY_BYTES_MAX: u64 = 64 * 1024;
@@ -24,13 +24,15 @@ impl Covered {
     /// Mounts `files` over a directory, whose entries stay visible: programs, system files and runs
     /// may be located there.
     pub(super) fn cover(&self, place: &Path, files: &OwnedFd) -> io::Result<()> {
-        let paths =
-            self.0.get_or_init(|| show_host(place, files)).iter().map(|name| place.join(name));
-        let entries: Vec<_> = paths.map(|path| (clone_mounts(&path), path)).collect();
+        let names = self.0.get_or_init(|| show_host(place, files));
+        // A descriptor still reaches the covered directory, so its entries need not all be open at
+        // once. There may be more of them than this process can open.
+        let covered = open(place, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?;
         attach(files, place)?;
-        for (mounts, path) in entries {
+        for name in names {
+            let mounts = clone_mounts_at(&covered, name);
             // Others remove their entries meanwhile.
-            let _ = mounts.and_then(|mounts| attach(&mounts, &path));
+            let _ = mounts.and_then(|mounts| attach(&mounts, &place.join(name)));
         }
         Ok(())
     }

@@ -42,10 +42,15 @@ pub fn make_private(directory: &Path, options: &CStr) -> io::Result<bool> {
 
 /// Returns a detached bind mount of a path, with all mounts below it.
 pub(super) fn clone_mounts(path: impl AsRef<Path>) -> io::Result<OwnedFd> {
+    clone_mounts_at(CWD, path)
+}
+
+/// The same for a path that is relative to an open directory.
+pub(super) fn clone_mounts_at(directory: impl AsFd, path: impl AsRef<Path>) -> io::Result<OwnedFd> {
     let whole = OpenTreeFlags::OPEN_TREE_CLONE
         | OpenTreeFlags::OPEN_TREE_CLOEXEC
         | OpenTreeFlags::AT_RECURSIVE;
-    Ok(open_tree(CWD, path.as_ref(), whole)?)
+    Ok(open_tree(directory, path.as_ref(), whole)?)
 }
 
 fn share(entry: &DirEntry, directory: &Path) -> io::Result<()> {

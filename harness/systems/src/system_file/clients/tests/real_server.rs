@@ -63,6 +63,8 @@ impl RealServer {
         let mut server = command("postgres");
         server.args(["-p", &port.to_string(), "-c", "listen_addresses=127.0.0.1", "-c"]);
         server.args(["unix_socket_directories=", "-c", "fsync=off"]);
+        // The server is killed in the end, and would leave its segments in `/dev/shm`.
+        server.args(["-c", "dynamic_shared_memory_type=mmap"]);
         Some(Self::start(server, Ipv4Addr::LOCALHOST, port, directory))
     }
 

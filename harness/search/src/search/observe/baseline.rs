@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use checker::analysis::Unknown;
-use checker::history::{self, Cause, View};
+use checker::history::Cause;
 use checker::properties::{commands, evidence, final_reads, invariants};
 use checker::verdict::Verdict;
+use checker_timeline::responses::is_served;
 
 use super::Observed;
 use crate::search::record::{Outcome, Record, UnknownCause};
@@ -51,9 +52,4 @@ impl Observed<'_> {
         let has_understood_all = operations().all(|it| it.cause() != Some(Cause::NotUnderstood));
         lacks_responses && has_served_all && has_understood_all
     }
-}
-
-/// A refusal that depends on the state counts, such as that of a `cas` of the wrong value.
-fn is_served(operation: &View<'_>) -> bool {
-    operation.outcome() == history::Outcome::Ok || operation.cause() == Some(Cause::State)
 }

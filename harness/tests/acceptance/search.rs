@@ -143,8 +143,11 @@ fn search_stops_if_a_run_without_faults_cannot_pass() {
 #[test]
 fn store_that_serves_and_then_stalls_without_a_fault_is_searched_and_does_not_pass() {
     let Some(place) = store() else { return };
-    let failing_reads = "send_response(200 if self.command == 'POST' or read() < 20 else 503)";
-    place.file("store.py", &place.read("store.py").replace("send_response(200)", failing_reads));
+    with_few_faults(&place, ", disk");
+    // Only the runs without faults stall, so nothing else keeps the search from passing.
+    let stalls = "'baseline' in directory and self.command == 'GET' and read() >= 20";
+    let reply = format!("send_response(503 if {stalls} else 200)");
+    place.file("store.py", &place.read("store.py").replace("send_response(200)", &reply));
     let has_gone_on = || {
         let trials = std::fs::read_dir(place.path().join("search/trials"));
         let mut trials = trials.into_iter().flatten().flatten();
@@ -156,7 +159,7 @@ fn store_that_serves_and_then_stalls_without_a_fault_is_searched_and_does_not_pa
         went_on.get()
     });
     assert!(went_on.get(), "{}", log(&place, "search"));
-    assert!(!place.output(&["merge", "search", "--out", "whole"]).status.success());
+    expect(&place, &search_to_a_conclusion(&place, "--shard=1/1"), 3, &["UNKNOWN  store: "]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use checker::properties::evidence;
 use checker::report::Signature;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -216,6 +217,16 @@ impl Record {
         }
         let cause = self.unknown_cause.clone();
         Some((cause.unwrap_or_else(|| UnknownCause::of_old_reason(why)), why))
+    }
+
+    /// Lets the search go on, because a system that stalls by itself has bugs to find. But if the
+    /// search finds none, it still lacks the evidence that the system keeps serving.
+    pub(super) fn note_stall_without_faults(&mut self) {
+        self.cannot_pass = None;
+        // A possible violation also keeps the search from passing, and tells the user more.
+        if self.unknown_cause != Some(UnknownCause::PossibleViolation) {
+            self.unknown_cause = Some(UnknownCause::Check(evidence::NAME.into()));
+        }
     }
 }
 

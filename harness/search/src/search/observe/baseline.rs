@@ -9,18 +9,15 @@ use checker::verdict::Verdict;
 use checker_timeline::responses::is_served;
 
 use super::Observed;
-use crate::search::record::{Outcome, Record, UnknownCause};
+use crate::search::record::{Outcome, Record};
 
 impl Observed<'_> {
     pub(super) fn fill_baseline(&self, record: &mut Record) {
         record.cannot_pass = self.why_cannot_pass(record);
 
-        // A system that stalls by itself has bugs to find. But if the search finds none, it still
-        // lacks the evidence that the system keeps serving.
         let is_last_try = self.job.number > 0;
         if is_last_try && record.cannot_pass.is_some() && self.has_stopped_serving() {
-            record.cannot_pass = None;
-            record.unknown_cause = Some(UnknownCause::Check(evidence::NAME.into()));
+            record.note_stall_without_faults();
         }
     }
 

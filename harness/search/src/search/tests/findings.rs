@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use checker::properties::final_reads;
 use checker::report::Report;
 use checker::verdict::{ExitCode, Verdict};
 use serde_json::Value;
@@ -305,6 +306,24 @@ fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_be
     }
     add(Outcome::Unknown("n1 exited".into()), Some(UnknownCause::PossibleViolation));
     assert_eq!(why_unknown(&state).unwrap(), "n1 exited");
+}
+
+#[test]
+fn stall_without_faults_lets_a_search_go_on_but_not_pass() {
+    let after_stall = |cause| {
+        let mut state = search(&vec![workload(&[]); 9], |_| vec![]);
+        let mut run = record(Purpose::Baseline, &Value::Null, &[]);
+        run.outcome = Outcome::Unknown("k1 was not read".into());
+        run.cannot_pass = Some("k1 was not read".into());
+        run.unknown_cause = Some(cause);
+        run.note_stall_without_faults();
+        state.add(&Line::Run(Box::new(run)));
+        assert_eq!(state.cannot_pass, None);
+        assert_eq!(why_unknown(&state).unwrap(), "k1 was not read");
+        state
+    };
+    after_stall(UnknownCause::Check(final_reads::NAME.into()));
+    assert!(after_stall(UnknownCause::PossibleViolation).possible_violation.is_some());
 }
 
 #[test]

@@ -121,8 +121,8 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
                    their state there, or set `search: { skip: [disk, power_loss] }`";
         return Some(why.into());
     }
-    if let Some(why) = state.possible_violation.as_ref().or(state.missing_evidence.as_ref()) {
-        return Some(why.clone());
+    if let Some(why) = why_one_run_prevents_a_pass(state) {
+        return Some(why);
     }
 
     // Only the runs that explore scenarios count, and most of them need a verdict.
@@ -152,6 +152,11 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
     None
 }
 
+/// Runs that pass outweigh neither a possible violation nor a lack of evidence.
+fn why_one_run_prevents_a_pass(state: &State) -> Option<String> {
+    state.possible_violation.as_ref().or(state.missing_evidence.as_ref()).cloned()
+}
+
 /// Returns why some shard proves too little. Merged results need every shard.
 fn why_unfinished(state: &State) -> Option<String> {
     let begun: BTreeSet<_> =
@@ -172,7 +177,8 @@ fn why_unfinished(state: &State) -> Option<String> {
         return None;
     }
     match missing_shards(&begun) {
-        0 => None,
+        // Of two searches of one shard, only the last ending was seen above.
+        0 => why_one_run_prevents_a_pass(state),
         missing => Some(format!("no results of {}", counted(missing, "shard"))),
     }
 }

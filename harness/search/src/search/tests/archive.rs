@@ -7,7 +7,7 @@ use checker::verdict::ExitCode;
 use super::{record, workload};
 use crate::campaign::Known;
 use crate::runner::{Owner, Variant};
-use crate::search::record::{Ending, FORMAT, Header, Line, Purpose};
+use crate::search::record::{Ending, FORMAT, Header, Line, Outcome, Purpose, UnknownCause};
 use crate::search::{Archive, Summary};
 
 fn header(shard: &str, revision: &str) -> Header {
@@ -65,6 +65,25 @@ fn merge_passes_only_if_every_shard_has_ended_well() {
         parts.iter().for_each(|part| archive.merge(&at(part)).unwrap());
         let summary = Summary::of(&archive, &Known::default());
         assert!(summary.exit_code == code && summary.conclusion.contains(words), "{summary:?}");
+    }
+}
+
+#[test]
+fn merge_with_another_search_of_the_shard_keeps_a_possible_violation() {
+    let place = tempfile::tempdir().unwrap();
+    let at = |name: &str| place.path().join(name);
+    shard(&at("passing"), "1/1", &[], Some(None));
+    shard(&at("unknown"), "1/1", &[], Some(Some("n1 exited")));
+    let mut run = record(Purpose::Baseline, &workload(&[]), &[]);
+    run.outcome = Outcome::Unknown("n1 exited".into());
+    run.unknown_cause = Some(UnknownCause::PossibleViolation);
+    Archive::open(&at("unknown"), true).unwrap().append(&Line::Run(Box::new(run))).unwrap();
+
+    for parts in [["passing", "unknown"], ["unknown", "passing"]] {
+        let mut archive = Archive::open(&at(&parts.join("+")), true).unwrap();
+        parts.iter().for_each(|part| archive.merge(&at(part)).unwrap());
+        let summary = Summary::of(&archive, &Known::default());
+        assert_eq!((summary.exit_code, &*summary.conclusion), (ExitCode::Undecided, "n1 exited"));
     }
 }
 

@@ -91,6 +91,9 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) changes: u64,
     pub(crate) faults: Option<Arc<dyn Faults>>,
     pub(crate) unwritten: Unwritten,
+    /// The errors of writing back memory maps that no sync has reported yet. They have lost nothing
+    /// so far.
+    pub(crate) failed_maps: BTreeMap<Inode, fuser::Errno>,
     pub(crate) aim: Aim,
     pub(crate) skew: Skew,
     pub(crate) unsupported: Unsupported,
@@ -115,6 +118,7 @@ impl<S: ObjectStore> Disk<S> {
             changes: 0,
             faults: None,
             unwritten: Unwritten::new(),
+            failed_maps: BTreeMap::new(),
             aim: Aim::Off,
             skew: Skew(Box::new(|| 0)),
             unsupported: Unsupported::default(),

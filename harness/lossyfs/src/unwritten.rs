@@ -51,13 +51,6 @@ impl<S: ObjectStore> Disk<S> {
         Ok(has_lost)
     }
 
-    /// Keeps pages of a memory map whose writeback has failed.
-    pub(crate) fn cache_only(&mut self, inode: Inode, offset: u64, data: &[u8]) {
-        let pages = (offset / PAGE..).zip(data.chunks(PAGE as usize));
-        self.unwritten
-            .extend(pages.map(|(page, bytes)| ((inode, page), CachedPage::new(bytes.into()))));
-    }
-
     /// Reads as a program without `O_DIRECT` does.
     pub(crate) fn read_cached(
         &mut self,
@@ -90,6 +83,7 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Notes that the processes which got the errors have ended.
     pub(crate) fn inherit_cached(&mut self) -> io::Result<()> {
+        self.failed_maps.clear();
         self.unwritten.values_mut().for_each(|page| page.is_inherited = true);
         self.save_inherited(..)
     }

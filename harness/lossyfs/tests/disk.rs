@@ -11,12 +11,15 @@ use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::process::Command;
-use std::sync::Mutex;
 use std::sync::mpsc::channel;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use installed::installed;
-use lossyfs::{DirectoryEntries, Follower, Loss, LossyDisk, TornWrite, mount, unmount};
+use lossyfs::{
+    Access, AccessKind, Decision, DirectoryEntries, Faults, Follower, Loss, LossyDisk, TornWrite,
+    mount, unmount,
+};
 
 /// Tells the test binary that it is the process of a test.
 const MARK: &str = "FAULTLINE_TEST_OF_DISKS";
@@ -178,6 +181,59 @@ fn memory_maps_reach_the_disk_when_they_are_synced() {
         disk.lose(None).unwrap();
         let kept = std::fs::read(place.path().join("map")).unwrap();
         assert_eq!((&kept[..7], &kept[page..page + 4]), (&b"synced."[..], &b"...."[..]));
+    });
+}
+
+#[derive(Debug)]
+struct FailingOverwrites;
+
+impl Faults for FailingOverwrites {
+    fn is_active(&self) -> bool {
+        true
+    }
+
+    fn is_full(&self) -> bool {
+        false
+    }
+
+    fn decide(&self, access: &Access) -> Decision {
+        match access.kind {
+            AccessKind::Overwrite => Decision::Fail(rustix::io::Errno::IO),
+            _ => Decision::Proceed,
+        }
+    }
+}
+
+#[test]
+fn failed_write_of_a_memory_map_is_reported_once_unless_the_node_restarts() {
+    if !installed("python3") {
+        return;
+    }
+    isolated("failed_write_of_a_memory_map_is_reported_once_unless_the_node_restarts", || {
+        let program = "import mmap, sys\n\
+             file = open(sys.argv[1], 'r+b'); mmap.mmap(file.fileno(), 0)[0:3] = b'new'";
+        for (restarts, durable) in [(false, "old"), (true, "new")] {
+            let place = directory();
+            std::fs::write(place.path().join("map"), "old").unwrap();
+            let control = OnceLock::new();
+            let prepare = |disk: &mut LossyDisk| {
+                control.get_or_init(|| disk.control()).inject(Arc::new(FailingOverwrites));
+            };
+            let disk = run_prepared(place.path(), prepare, |disk| {
+                let map = disk.join("map");
+                let ended = Command::new("python3").args(["-c", program]).arg(&map).status();
+                assert!(ended.unwrap().success());
+                if restarts {
+                    control.get().unwrap().note_restart().unwrap();
+                }
+                let file = File::open(&map).unwrap();
+                assert_eq!(file.sync_data().is_ok(), restarts);
+                file.sync_data().unwrap();
+                assert_eq!(std::fs::read_to_string(&map).unwrap(), "new");
+            });
+            disk.lose(None).unwrap();
+            assert_eq!(std::fs::read_to_string(place.path().join("map")).unwrap(), durable);
+        }
     });
 }
 

@@ -104,16 +104,18 @@ impl LossyFilesystem {
     fn store(&self, write: Write, data: &[u8], injected: Result<(), Errno>, reply: ReplyWrite) {
         let Write { inode, handle, thread, offset, how, flags } = write;
         let length = data.len() as u32;
-        // The pages of a memory map keep their content when writing them fails.
-        let allowed = if how.contains(WriteFlags::FUSE_WRITE_CACHE) { Ok(()) } else { injected };
+        let allowed = match injected {
+            // The kernel would keep this error for the next process, even after the heal.
+            Err(error) if how.contains(WriteFlags::FUSE_WRITE_CACHE) => {
+                lock(&self.disk).failed_maps.insert(inode, error);
+                Ok(())
+            }
+            other => other,
+        };
         let stored = allowed.and_then(|()| {
             self.with(|disk| {
                 if how.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
                     disk.drop_privileges(inode)?;
-                }
-                if injected == Err(Errno::EIO) {
-                    disk.cache_only(inode, offset, data);
-                    return Ok(());
                 }
                 disk.write(inode, offset, data)
             })
@@ -122,7 +124,7 @@ impl LossyFilesystem {
             Ok(()) => reply.written(length),
             Err(error) => reply.error(error),
         };
-        match stored.and(injected) {
+        match stored {
             // The kernel asks for no sync after an asynchronous write.
             Ok(()) if flags.contains(O_DSYNC) => {
                 if let Some(open) = lock(&self.handles).open.get_mut(&handle.0) {
@@ -148,6 +150,9 @@ impl LossyFilesystem {
             .open
             .get_mut(&handle.0)
             .is_some_and(|open| open.syncing_writers.remove(&thread));
+        if let Err(error) = self.report_failed_map(inode, handle) {
+            return response(Err(error));
+        }
         let decision = if ends_write {
             Decision::Proceed
         } else {
@@ -160,6 +165,15 @@ impl LossyFilesystem {
             Ok(()) => this.sync_unless_held(inode, handle, data_only, response),
             failed => response(failed),
         });
+    }
+
+    /// Fails once if writing back a memory map of the file has failed. `EIO` also loses the writes.
+    fn report_failed_map(&self, inode: Inode, by: FileHandle) -> Result<(), Errno> {
+        let Some(error) = lock(&self.disk).failed_maps.remove(&inode) else { return Ok(()) };
+        if error == Errno::EIO {
+            self.lose_writes(inode, by, error);
+        }
+        Err(error)
     }
 
     /// Syncs a file. If a power loss is waiting for a sync of unsynced writes, holds the request

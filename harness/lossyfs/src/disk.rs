@@ -17,7 +17,7 @@ use crate::followed::Followed;
 use crate::journal::{DirectoryEntries, Inode, Journal, ROOT};
 use crate::objects::{ObjectStore, Objects};
 use crate::unsupported::Unsupported;
-use crate::unwritten::Unwritten;
+use crate::unwritten::{FailedMaps, Unwritten};
 
 /// The set-group-ID bit of the permissions.
 pub(crate) const SET_GROUP: u16 = 0o2000;
@@ -91,9 +91,7 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) changes: u64,
     pub(crate) faults: Option<Arc<dyn Faults>>,
     pub(crate) unwritten: Unwritten,
-    /// The errors of writing back memory maps that no sync has reported yet. They have lost nothing
-    /// so far.
-    pub(crate) failed_maps: BTreeMap<Inode, fuser::Errno>,
+    pub(crate) failed_maps: FailedMaps,
     pub(crate) aim: Aim,
     pub(crate) skew: Skew,
     pub(crate) unsupported: Unsupported,
@@ -118,7 +116,7 @@ impl<S: ObjectStore> Disk<S> {
             changes: 0,
             faults: None,
             unwritten: Unwritten::new(),
-            failed_maps: BTreeMap::new(),
+            failed_maps: FailedMaps::default(),
             aim: Aim::Off,
             skew: Skew(Box::new(|| 0)),
             unsupported: Unsupported::default(),

@@ -126,6 +126,14 @@ impl DiskControl {
         Ok(())
     }
 
+    /// Fails once if writing back a memory map has failed, as `syncfs` does.
+    pub fn report_failed_maps(&self) -> io::Result<()> {
+        match lock(&self.0).failed_maps.of_disk.take() {
+            Some(error) => Err(io::Error::from_raw_os_error(error.code())),
+            None => Ok(()),
+        }
+    }
+
     /// Asks these faults about every request from now on.
     pub fn inject(&self, faults: Arc<dyn Faults>) {
         lock(&self.0).faults = Some(faults);

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::{Range, RangeBounds};
 
+use fuser::Errno;
+
 use crate::contents::{PAGE, pages};
 use crate::disk::Disk;
 use crate::journal::Inode;
@@ -29,6 +31,21 @@ pub(crate) struct CachedPage {
 impl CachedPage {
     fn new(bytes: Vec<u8>) -> Self {
         Self { bytes, is_inherited: false, is_dirty: false }
+    }
+}
+
+/// The errors of writing back memory maps that no sync has reported yet. As on Linux, the next sync
+/// of the file and the next `syncfs` each report one.
+#[derive(Debug, Default)]
+pub(crate) struct FailedMaps {
+    pub(crate) of_files: BTreeMap<Inode, Errno>,
+    pub(crate) of_disk: Option<Errno>,
+}
+
+impl FailedMaps {
+    pub(crate) fn note(&mut self, inode: Inode, error: Errno) {
+        self.of_files.insert(inode, error);
+        self.of_disk = Some(error);
     }
 }
 
@@ -83,7 +100,7 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Notes that the processes which got the errors have ended.
     pub(crate) fn inherit_cached(&mut self) -> io::Result<()> {
-        self.failed_maps.clear();
+        self.failed_maps = FailedMaps::default();
         self.unwritten.values_mut().for_each(|page| page.is_inherited = true);
         self.save_inherited(..)
     }

@@ -131,6 +131,7 @@ def asynchronous():
     os.rename("fsync", "write")
     pages[0] = 1
     assert error_of(pages.flush) == errno.EIO
+    assert (libc.syncfs(file), libc.syncfs(file)) == (-1, 0)
 
 
 def refused():

@@ -107,7 +107,7 @@ impl LossyFilesystem {
         let allowed = match injected {
             // The kernel would keep this error for the next process, even after the heal.
             Err(error) if how.contains(WriteFlags::FUSE_WRITE_CACHE) => {
-                lock(&self.disk).failed_maps.insert(inode, error);
+                lock(&self.disk).failed_maps.note(inode, error);
                 Ok(())
             }
             other => other,
@@ -169,7 +169,9 @@ impl LossyFilesystem {
 
     /// Fails once if writing back a memory map of the file has failed. `EIO` also loses the writes.
     fn report_failed_map(&self, inode: Inode, by: FileHandle) -> Result<(), Errno> {
-        let Some(error) = lock(&self.disk).failed_maps.remove(&inode) else { return Ok(()) };
+        let Some(error) = lock(&self.disk).failed_maps.of_files.remove(&inode) else {
+            return Ok(());
+        };
         if error == Errno::EIO {
             self.lose_writes(inode, by, error);
         }

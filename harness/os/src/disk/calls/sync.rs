@@ -21,7 +21,7 @@ pub(super) fn sync_disk(
 ) -> io::Result<()> {
     let listener = listener.clone();
     std::thread::Builder::new().name("sync".into()).spawn(move || {
-        let reply = match flush(&held).and_then(|()| disk.sync()) {
+        let reply = match flush(&held, &disk).and_then(|()| disk.sync()) {
             Err(error) if held.number != seccomp::SYNC => {
                 Reply::Fail(error.raw_os_error().unwrap_or(Errno::IO.raw_os_error()))
             }
@@ -34,10 +34,11 @@ pub(super) fn sync_disk(
 }
 
 /// Does what the program asked for. What it wrote through memory maps reaches the disk by that.
-fn flush(held: &Notification) -> io::Result<()> {
+fn flush(held: &Notification, disk: &DiskControl) -> io::Result<()> {
     if held.number == seccomp::SYNC {
         rustix::fs::sync();
         return Ok(());
     }
-    Ok(rustix::fs::syncfs(process::file(held, held.arguments[0])?)?)
+    rustix::fs::syncfs(process::file(held, held.arguments[0])?)?;
+    disk.report_failed_maps()
 }

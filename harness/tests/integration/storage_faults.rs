@@ -139,6 +139,14 @@ fn errors_reach_asynchronous_io_and_mappings() {
 }
 
 #[test]
+fn failed_write_of_a_mapping_reaches_syncfs_too() {
+    if installed("python3") && can_lose_power() {
+        let fault = "disk: { node: n1, files: write, on: write, error: EIO }, ";
+        run("features.py failed_mapping", fault, "{ wait: 1ms }", "ext4");
+    }
+}
+
+#[test]
 fn reference_node_writes_again_what_a_failed_sync_left_in_the_cache() {
     if !can_lose_power() {
         return;

@@ -131,7 +131,15 @@ def asynchronous():
     os.rename("fsync", "write")
     pages[0] = 1
     assert error_of(pages.flush) == errno.EIO
-    assert (libc.syncfs(file), libc.syncfs(file)) == (-1, 0)
+
+
+def failed_mapping():
+    """syncfs reports a failed write once, although another sync has reported it."""
+    pages = mmap.mmap(create("good", bytes(PAGE)), 0)
+    os.rename("good", "write")
+    pages[0] = 1
+    assert error_of(pages.flush) == errno.EIO
+    assert (libc.syncfs(here), libc.syncfs(here)) == (-1, 0)
 
 
 def refused():

@@ -105,7 +105,8 @@ impl LossyFilesystem {
         let Write { inode, handle, thread, offset, how, flags } = write;
         let length = data.len() as u32;
         let allowed = match injected {
-            // The kernel would keep this error for the next process, even after the heal.
+            // The kernel writes back a memory map. If it got the error, it would keep it for the
+            // next process, even after the heal. So the next sync reports it instead.
             Err(error) if how.contains(WriteFlags::FUSE_WRITE_CACHE) => {
                 lock(&self.disk).failed_maps.note(inode, error);
                 Ok(())

@@ -11,6 +11,8 @@ const OPTIONS: MatchOptions = MatchOptions {
 
 /// The parent of the data directory of a custom system. Paths began beside it once.
 const OUTER_DIRECTORY: &str = "data/";
+/// The shortest part of a UUID. One UUID in twenty has a part without a decimal digit.
+const HEX_DIGITS_MIN: usize = 4;
 
 /// Chooses files by their path within the data directory.
 #[derive(Debug)]
@@ -64,7 +66,8 @@ fn is_generated(word: &str) -> bool {
     let count = |is: fn(&u8) -> bool| word.bytes().filter(is).count();
     let has_digit = count(u8::is_ascii_digit) > 0;
     let has_random_case = count(u8::is_ascii_uppercase) > 1 && count(u8::is_ascii_lowercase) > 0;
-    has_digit || has_random_case
+    let is_hex = word.len() >= HEX_DIGITS_MIN && count(u8::is_ascii_hexdigit) == word.len();
+    has_digit || has_random_case || is_hex
 }
 
 #[cfg(test)]
@@ -91,6 +94,7 @@ mod tests {
         for (path, expected) in [
             ("wal/000f3-1.log", "wal/*-*.log"),
             ("snap/db.tmp", "snap/db.tmp"),
+            ("tmp/f22240cc-becc-471f-85cf-4884d6499bc0/xl.meta", "tmp/*-*-*-*-*/xl.meta"),
             ("S-TNmRZkjk/CURRENT/currentEpoch", "S-*/CURRENT/currentEpoch"),
             ("é[x]*?/v2", "é[[]x[]][*][?]/*"),
         ] {

@@ -229,6 +229,14 @@ impl<'a> Writer<'a> {
         }
     }
 
+    /// Postpones a scenario that takes the leader away, if no failover was seen after that fault.
+    /// Most of its time would go to a wait for writes that do not come.
+    pub(super) fn postpone_if_stalling(&self, scenario: &mut Scenario, victim: &str, fault: &str) {
+        if victim == "leader" && !self.timing.fails_over(fault) {
+            scenario.postpone();
+        }
+    }
+
     /// Whether the system, its links and the machine support the faults of a scenario.
     pub(super) fn supports(&self, scenario: &Scenario) -> bool {
         let Self { subject, timing, .. } = self;

@@ -27,7 +27,9 @@ pub(super) fn catch_ups(writer: &Writer<'_>) -> Vec<Scenario> {
                 let away = writer.miss_many_writes(fault);
                 let steps = vec![name("victim", &victim), away, ending.clone()];
                 let title = format!("{fault} {victim} for many writes; it {words}");
-                all.push(writer.scenario(Family::CatchUp, title, steps).choosing(&[words]));
+                let mut scenario = writer.scenario(Family::CatchUp, title, steps);
+                writer.postpone_if_stalling(&mut scenario, &victim, fault);
+                all.push(scenario.choosing(&[words]));
             }
         }
     }

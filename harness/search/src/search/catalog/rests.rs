@@ -15,18 +15,19 @@ const PLAIN_WEIGHT: f64 = 4.0;
 pub(super) fn rests(writer: &Writer<'_>) -> Vec<Scenario> {
     let plain = writer.scenario(Family::Rest, "clients rest".into(), vec![rest(), writer.run_on()]);
     let mut all = vec![Scenario { weight: PLAIN_WEIGHT, ..plain }];
-    let mut add = |words: String, victim: &str, steps: Vec<_>| {
+    let scenario = |words: String, victim: &str, steps: Vec<_>| {
         let steps = vec![name("victim", victim), steps, writer.expose(victim)];
-        all.push(writer.scenario(Family::Rest, words, steps));
+        writer.scenario(Family::Rest, words, steps)
     };
 
     for victim in writer.victims() {
-        add(format!("clients rest; restart {victim}"), &victim, rest());
+        all.push(scenario(format!("clients rest; restart {victim}"), &victim, rest()));
         for action in writer.subject.hooks() {
             let run = timed(INSTANT, hook(action));
             let before = [rest(), run.clone()].concat();
-            add(format!("clients rest; {action} on {victim}"), &victim, before);
-            add(format!("{action} on {victim}; clients rest"), &victim, [run, rest()].concat());
+            let after = [run, rest()].concat();
+            all.push(scenario(format!("clients rest; {action} on {victim}"), &victim, before));
+            all.push(scenario(format!("{action} on {victim}; clients rest"), &victim, after));
         }
     }
 
@@ -37,7 +38,10 @@ pub(super) fn rests(writer: &Writer<'_>) -> Vec<Scenario> {
             overlapping[0]["next"] = "0s".into();
             let away = [inject(fault, VICTIM), writer.fall_behind(&victim, fault)].concat();
             let steps = [away, overlapping, heal(VICTIM), wait(REST_TIME)].concat();
-            add(format!("{fault} {victim}; clients rest as it returns"), &victim, steps);
+            let words = format!("{fault} {victim}; clients rest as it returns");
+            let mut returning = scenario(words, &victim, steps);
+            writer.postpone_if_stalling(&mut returning, &victim, fault);
+            all.push(returning);
         }
     }
     all

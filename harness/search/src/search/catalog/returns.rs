@@ -113,14 +113,11 @@ fn one_return(
             [second.heal(), writer.expose_again()].concat()
         },
     ];
-    let may_stall = first.target == "leader" && !writer.timing.fails_over(first.fault);
-    let first = first.words();
-    let second = second.words();
-    let mut scenario = writer.scenario(Family::Return, format!("{first}; {second} {when}"), steps);
-    if may_stall {
-        scenario.postpone();
-    }
-    scenario.choosing(&[&first, &format!("then {second}"), when])
+    let away = first.words();
+    let then = second.words();
+    let mut scenario = writer.scenario(Family::Return, format!("{away}; {then} {when}"), steps);
+    writer.postpone_if_stalling(&mut scenario, first.target, first.fault);
+    scenario.choosing(&[&away, &format!("then {then}"), when])
 }
 
 /// One node, or all of them, is away. Nothing else fails meanwhile.

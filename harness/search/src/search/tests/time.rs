@@ -187,3 +187,17 @@ fn cluster_with_long_final_checks_gets_more_scenarios() {
     };
     assert!(count(50.0) >= 2 * count(1.0));
 }
+
+#[test]
+fn scenarios_that_wait_for_a_failover_that_was_not_seen_are_postponed() {
+    let mut timing = timing();
+    timing.failover.insert("partition".into(), None);
+    let all = scenarios(&subject("etcd"), &timing, None, &Default::default());
+    for family in [Family::Return, Family::CatchUp, Family::Rest] {
+        let weight = |start: &str| {
+            all.iter().find(|it| it.family == family && it.name.starts_with(start)).unwrap().weight
+        };
+        assert!(weight("partition leader") < weight("partition follower"), "{family:?}");
+        assert!(weight("partition leader") < weight("kill leader"), "{family:?}");
+    }
+}

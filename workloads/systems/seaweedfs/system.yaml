@@ -49,6 +49,9 @@ leader:
   http: { url: "http://{{ node.address }}:9333/cluster/status" }
   leads: body.IsLeader is defined and body.IsLeader
 
+# A read fetches each file of its set, which takes seconds once the set has grown.
+search: { timeout: 30s, workloads: { set-full: { keys: 5, mix: { add: 1 } } } }
+
 clients:
   set-full:
     stdio:

@@ -76,7 +76,8 @@ impl Subject {
 
         let may_retry = needs.has("responses") && self.is_program(client);
         let retries = if may_retry { RETRIES } else { Duration::ZERO };
-        let timeout = duration_words(timing.timeout(base_count) + retries);
+        let usual_timeout = self.own_timeout().unwrap_or_else(|| timing.timeout(base_count));
+        let timeout = duration_words(usual_timeout + retries);
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();
         let reroute_after =
@@ -89,6 +90,11 @@ impl Subject {
             "reroute_after": reroute_after,
             "timeout": timeout,
         })
+    }
+
+    /// Returns the clients' timeout, if the system file sets it.
+    pub(super) fn own_timeout(&self) -> Option<Duration> {
+        self.file.as_ref()?.search.timeout
     }
 
     /// Chooses the routing. Pinned clients keep talking to a deposed leader, and those that follow

@@ -75,8 +75,9 @@ impl Subject {
 
     pub(super) fn baseline_of(&self, setup: &Setup, client: &Client) -> Value {
         let rate = format!("{}/s", 4 * client.rate_max());
+        let timeout = self.own_timeout().map_or_else(|| "5s".into(), duration_words);
         let own = json!({
-            "clients": { "rate": rate, "routing": "any", "timeout": "5s" },
+            "clients": { "rate": rate, "routing": "any", "timeout": timeout },
             "duration": duration_words(BASELINE),
             "faults": "none",
             "workload": self.register_keys(client, 0),

@@ -115,3 +115,15 @@ fn commands_of_the_system_file_are_a_client_with_their_own_timeout() {
     assert!(job.workload["clients"]["timeout"].is_null());
     assert_eq!(subject.sizes[0].0, 1);
 }
+
+#[test]
+fn timeout_of_the_system_file_replaces_the_measured_one_unless_the_user_sets_it() {
+    let timeouts = |subject: &Subject| {
+        let setup = subject.default_setup();
+        let with_faults = subject.with_rules(&setup, vec![], &timing(), timing().t(9.0), 0);
+        [subject.without_faults(&setup), with_faults].map(|mut it| it["clients"]["timeout"].take())
+    };
+    assert_eq!(timeouts(&server("")), ["5s", "1s"]);
+    assert_eq!(timeouts(&server("search: { timeout: 20s }")), ["20s", "20s"]);
+    assert_eq!(timeouts(&with_setting("seaweedfs", "clients.timeout=2s")), ["2s", "2s"]);
+}

@@ -5,12 +5,13 @@
 
 use faultline_spec::shipped::BuiltIn;
 
-const RELEASED: [(&str, &str); 6] = [
+const RELEASED: [(&str, &str); 7] = [
     ("consul", include_str!("released/consul.txt")),
     ("etcd", include_str!("released/etcd.txt")),
     ("galera", include_str!("released/galera.txt")),
     ("mongodb", include_str!("released/mongodb.txt")),
     ("nomad", include_str!("released/nomad.txt")),
+    ("seaweedfs", include_str!("released/seaweedfs.txt")),
     ("vault", include_str!("released/vault.txt")),
 ];
 
@@ -35,7 +36,7 @@ mod tests {
         let hash = |name| sha256(BuiltIn::find(name).unwrap().text.as_bytes())[..8].to_string();
         assert_eq!(
             RELEASED.map(|(name, _)| hash(name)),
-            ["c50dc946", "05b415de", "e352ed9e", "bbd6b1b5", "dc482cfe", "ef32572f",]
+            ["c50dc946", "05b415de", "e352ed9e", "bbd6b1b5", "dc482cfe", "0b48af81", "ef32572f"]
         );
     }
 

@@ -1,8 +1,9 @@
 //! The section `search` of a system file: what `faultline search` may vary, and what it must omit.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use faultline_spec::workload::{Fault, FilePattern, NODES_MAX, REST};
+use faultline_spec::workload::{Fault, FilePattern, NODES_MAX, REST, units};
 use faultline_spec::yaml::suggest;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -29,6 +30,9 @@ pub struct SearchRules {
     pub workloads: BTreeMap<String, Map<String, Value>>,
     /// How to make a node catch up by a snapshot, and how to see that it did.
     pub snapshots: Option<Snapshots>,
+    /// The clients' timeout, for operations that get slower as the data grows.
+    #[serde(with = "units::SomeDurationText")]
+    pub timeout: Option<Duration>,
 }
 
 /// How to make a node catch up by a snapshot, and how to see that it did.
@@ -109,7 +113,7 @@ impl SystemFile {
 
     /// Returns the errors in `search`, each with the path of its key.
     pub(super) fn search_errors(&self) -> Vec<(Vec<&str>, String)> {
-        let SearchRules { nodes, with, skip, upgrades, damage, workloads, snapshots } =
+        let SearchRules { nodes, with, skip, upgrades, damage, workloads, snapshots, timeout } =
             &self.search;
         let mut found = Vec::new();
         if nodes.iter().any(|count| !(1..=NODES_MAX).contains(count)) {
@@ -122,6 +126,9 @@ impl SystemFile {
         }
         if let Some(snapshots) = snapshots {
             found.extend(self.snapshot_errors(snapshots));
+        }
+        if *timeout == Some(Duration::ZERO) {
+            found.push((vec!["search", "timeout"], "must be longer than zero".into()));
         }
 
         let clients = self.client_names();

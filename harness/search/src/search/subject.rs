@@ -179,8 +179,14 @@ impl Subject {
     /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
     pub(super) fn recovery(&self, timing: &Timing) -> Duration {
         let declared = self.file.as_ref().map_or(Duration::ZERO, SystemFile::ready_limit);
-        let wait_limit = Timing { shortens_waits: false, ..timing.clone() }.wait_limit();
+        let wait_limit = self.wait_limit(&Timing { shortens_waits: false, ..timing.clone() });
         (2 * wait_limit).max(declared.clamp(RECOVERY_MIN, RECOVERY_MAX))
+    }
+
+    /// Returns how long a healthy majority may serve no write. Its clients may all wait for a
+    /// faulty node until their timeout, and then need time to reach another.
+    fn wait_limit(&self, timing: &Timing) -> Duration {
+        timing.wait_limit().max(2 * self.own_timeout().unwrap_or_default())
     }
 
     /// Returns how long a cluster waits before it ends as stalled: at least the user's limit.
@@ -194,7 +200,7 @@ impl Subject {
 
     /// Returns the wait that is much longer than usual. An operator needs time to notice an outage.
     pub(super) fn usual_wait(&self, timing: &Timing) -> Duration {
-        if self.has_operator() { self.recovery(timing) } else { timing.wait_limit() }
+        if self.has_operator() { self.recovery(timing) } else { self.wait_limit(timing) }
     }
 
     pub(super) fn is_sharded(&self) -> bool {

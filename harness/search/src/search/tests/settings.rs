@@ -127,3 +127,12 @@ fn timeout_of_the_system_file_replaces_the_measured_one_unless_the_user_sets_it(
     assert_eq!(timeouts(&server("search: { timeout: 20s }")), ["20s", "20s"]);
     assert_eq!(timeouts(&with_setting("seaweedfs", "clients.timeout=2s")), ["2s", "2s"]);
 }
+
+#[test]
+fn client_that_waits_for_its_long_timeout_is_no_outage() {
+    let limits = |subject: Subject| {
+        [subject.usual_wait(&timing()), subject.recovery(&timing())].map(|it| it.as_secs())
+    };
+    assert_eq!(limits(server("search: { timeout: 1s }")), limits(server("")));
+    assert_eq!(limits(server("search: { timeout: 45s }")), [90, 180]);
+}

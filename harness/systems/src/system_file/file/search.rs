@@ -189,16 +189,25 @@ mod tests {
 
     use super::*;
 
+    fn parse_search(rules: &str) -> Result<SystemFile, String> {
+        let text = format!(
+            "with: {{ limit: 9 }}\nnode: {{ program: a }}\nready: {{ tcp: {{ port: 1 }} }}\n\
+             clients: {{ counter: {{ stdio: {{ program: a }} }} }}\n\
+             search: {{ {rules} }}"
+        );
+        SystemFile::parse(Path::new("s.yaml"), &text, "/".into()).map_err(|it| it.to_string())
+    }
+
+    #[test]
+    fn timeout_must_be_longer_than_zero() {
+        parse_search("timeout: 1ms").unwrap();
+        let error = parse_search("timeout: 0s").unwrap_err();
+        assert!(error.contains("s.yaml:5") && error.contains("longer than zero"), "{error}");
+    }
+
     #[test]
     fn snapshots_need_one_value_for_a_declared_setting_and_a_selective_pattern() {
-        let parse = |snapshots: &str| {
-            let text = format!(
-                "with: {{ limit: 9 }}\nnode: {{ program: a }}\nready: {{ tcp: {{ port: 1 }} }}\n\
-                 clients: {{ counter: {{ stdio: {{ program: a }} }} }}\n\
-                 search: {{ snapshots: {snapshots} }}"
-            );
-            SystemFile::parse(Path::new("s.yaml"), &text, "/".into()).map_err(|it| it.to_string())
-        };
+        let parse = |snapshots: &str| parse_search(&format!("snapshots: {snapshots}"));
         parse("{ with: { limit: 2 }, log: installed }").unwrap();
         for (snapshots, why) in [
             ("{ with: { limit: [2, 3] }, log: installed }", "not a list"),

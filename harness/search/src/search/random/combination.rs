@@ -28,6 +28,8 @@ const ANY_CLUSTER_PROBABILITY: f64 = 0.25;
 const REST_PROBABILITY: f64 = 0.5;
 /// The probability that a stalled disk holds only one kind of file operation.
 const HOLD_PROBABILITY: f64 = 0.5;
+/// The probability that the ending restarts a node, if all faults have ended before it.
+const RESTART_PROBABILITY: f64 = 0.5;
 /// How much each active fault adds to the probability that a move is a heal.
 const HEAL_PROBABILITY_PER_FAULT: f64 = 0.35;
 
@@ -261,7 +263,19 @@ impl<'a> Combination<'a> {
     /// or after that.
     fn heal_and_kill(&mut self, may_stay_down: bool, random: &mut Random) {
         let is_faulty = |node: &&str| self.active.iter().any(|(other, _)| other == node);
-        let (faulty, healthy): (Vec<_>, Vec<_>) = self.nodes.iter().copied().partition(is_faulty);
+        let (mut faulty, mut healthy): (Vec<_>, Vec<_>) =
+            self.nodes.iter().copied().partition(is_faulty);
+
+        // Most faults have ended by now. Without this restart, a majority would seldom depend on a
+        // node that has just read its files.
+        if faulty.is_empty()
+            && random.chance(RESTART_PROBABILITY)
+            && let Some(&node) = random.pick(self.nodes)
+        {
+            self.add(format!("kill {node}"), inject("kill", node));
+            healthy.retain(|other| *other != node);
+            faulty.push(node);
+        }
         let heals = Vec::from_iter(faulty.iter().flat_map(|node| heal(node)));
 
         if let Some(node) = random.pick(&healthy)

@@ -98,6 +98,23 @@ fn fault_that_corrupts_a_node_is_the_only_one_that_loses_data() {
 }
 
 #[test]
+fn node_may_restart_before_or_after_the_last_kill_when_all_faults_have_ended() {
+    let all = generated(&subject("raft"), &learned(&[]));
+    let endings = all.iter().map(|it| Vec::from_iter(it.name.rsplit("; ").take(3)));
+    let restarts = Vec::from_iter(endings.filter(|ending| ending[2].starts_with("kill $")));
+    let before = restarts.iter().filter(|ending| ending[1] == "heal all").count();
+    let after = restarts.iter().filter(|ending| ending[0] == "heal the others").count();
+    assert!(before >= 10 && after >= 10, "{before}, {after}");
+
+    // The same node is not killed twice, and every kill in a name is a step.
+    assert!(restarts.iter().all(|ending| ending[1] != ending[2]));
+    for scenario in &all {
+        let kills = scenario.rule().to_string().matches(r#""kill""#).count();
+        assert!(kills >= scenario.name.matches("kill ").count(), "{}", scenario.name);
+    }
+}
+
+#[test]
 fn only_a_combination_that_reached_a_new_situation_is_varied() {
     let mut state = learned(&[]);
     let mut run = record(RANDOM, &Value::Null, &[]);

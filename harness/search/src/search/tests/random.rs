@@ -106,7 +106,7 @@ fn node_may_restart_before_or_after_the_last_kill_when_all_faults_have_ended() {
     let after = restarts.iter().filter(|ending| ending[0] == "heal the others").count();
     assert!(before >= 10 && after >= 10, "{before}, {after}");
 
-    // The same node is not killed twice, and every kill in a name is a step.
+    // No node is killed while it is down, and every kill in a name is a step.
     assert!(restarts.iter().all(|ending| ending[1] != ending[2]));
     for scenario in &all {
         let kills = scenario.rule().to_string().matches(r#""kill""#).count();

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
 # After openraft#1903: a learner loses its disk and rejoins under its name. That is safe, because no
 # quorum includes it. Expected verdict: pass.
-system: { kind: raft, nodes: 4, members: 3, snapshot_entries: 300 }
+system: { kind: raft, nodes: 4, members: 3 }
 clients: { count: 10, rate: 300/s, routing: leader, timeout: 400ms }
 workload: { kind: register, keys: 4, mix: { read: 1, write: 2 } }
 duration: 14s

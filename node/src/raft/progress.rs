@@ -160,11 +160,22 @@ impl Progress {
     /// acknowledgements become void. Delayed messages from before the damage must not count.
     pub(super) fn record_repair(&mut self, repairing: bool) {
         if repairing && !self.repairing {
-            self.match_index = LogIndex(0);
-            self.counted_index = LogIndex(0);
-            self.mode = ReplicationMode::Probe { waiting: false };
+            self.forget_acknowledgements();
         }
         self.repairing = repairing;
+    }
+
+    /// Whether a rejection shows that the peer has lost entries that it acknowledged. A rejection
+    /// from a round that the peer has already answered may only have been delayed.
+    pub(super) fn has_lost_entries(&self, prev_index: LogIndex, round: u64) -> bool {
+        round > self.acked_round && prev_index <= self.match_index
+    }
+
+    /// Assumes nothing about the peer's log any more.
+    pub(super) fn forget_acknowledgements(&mut self) {
+        self.match_index = LogIndex(0);
+        self.counted_index = LogIndex(0);
+        self.mode = ReplicationMode::Probe { waiting: false };
     }
 
     /// Records that the peer's log matches up to `match_index` and counts for commits.

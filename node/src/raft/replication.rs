@@ -201,8 +201,13 @@ impl Raft {
         retry_from: LogIndex,
         round: u64,
     ) {
+        // Raft assumes that a voter keeps its disk. A learner may lose it, as it is in no quorum.
+        let may_lose_disk = !self.configuration().is_voter(from);
         let Role::Leader(leadership) = &mut self.role else { return };
         let Some(progress) = leadership.progress.get_mut(&from) else { return };
+        if may_lose_disk && progress.has_lost_entries(prev_index, round) {
+            progress.forget_acknowledgements();
+        }
         // A rejection confirms the leadership as well, because it is of the same term.
         progress.acked_round = progress.acked_round.max(round);
         if progress.refused(prev_index, retry_from) {

@@ -22,6 +22,7 @@
 //! * `change NODE [learners=NODES] VOTERS`, `transfer NODE [NODE]`: an operator's request; messages
 //!   stay queued
 //! * `damage NODE INDEX`: a stopped node loses its log from this index on, and detects it
+//! * `wipe NODE`: a stopped node loses its whole disk, and does not know that
 //! * `snapshot NODE`: takes a snapshot
 //! * `deliver [from=NODE] [to=NODE]`: delivers the queued messages, but not their replies
 //! * `stabilize`: delivers messages until none is queued
@@ -170,6 +171,7 @@ impl goldenscript::Runner for Cluster {
                 durable.damaged_up_to = durable.entries.last().map(|entry| entry.index);
                 durable.entries.retain(|entry| entry.index < from);
             }
+            "wipe" => self.node(node("wipe")?)?.disk = Disk::default(),
             "snapshot" => {
                 let id = node("snapshot")?;
                 let data = self.node(id)?.value.clone().unwrap_or_default().into_bytes().into();

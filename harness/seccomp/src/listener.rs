@@ -130,20 +130,27 @@ impl Listener {
             Reply::Fail(error) => (0, -error, 0),
             Reply::Repeat => (0, -Self::REPEAT, 0),
         };
-        let mut response = seccomp_notif_resp { id, val, error, flags };
+        let response = seccomp_notif_resp { id, val, error, flags };
+        loop {
+            let Err(error) = self.send(response) else { return Ok(true) };
+            match error.raw_os_error() {
+                // A signal came while this thread waited for the kernel's lock on the listener.
+                Some(libc::EINTR) => {}
+                // EINPROGRESS means that the call has its response, but its thread has not run.
+                Some(libc::ENOENT | libc::EINPROGRESS) => return Ok(false),
+                _ => return Err(error),
+            }
+        }
+    }
+
+    fn send(&self, mut response: seccomp_notif_resp) -> io::Result<()> {
         let request = libc::SECCOMP_IOCTL_NOTIF_SEND;
         // SAFETY: The descriptor is open for as long as `self` is borrowed. If it is no listener,
         // the request is refused. The kernel reads no more than a `seccomp_notif_resp` (see `new`),
         // and keeps no pointer. `Continue` is safe here, because responses are no security
         // boundary: they only decide which calls fail.
         let result = unsafe { libc::ioctl(self.0.as_raw_fd(), request, &raw mut response) };
-        if result >= 0 {
-            return Ok(true);
-        }
-        let error = io::Error::last_os_error();
-        // EINPROGRESS means that the call has its response, but its thread has not run since.
-        let is_over = matches!(error.raw_os_error(), Some(libc::ENOENT | libc::EINPROGRESS));
-        if is_over { Ok(false) } else { Err(error) }
+        if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
     }
 }
 

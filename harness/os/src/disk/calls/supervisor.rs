@@ -87,13 +87,14 @@ impl Supervisor {
                 Ok(_) | Err(Errno::INTR) => {}
                 Err(error) => return Err(error.into()),
             }
+            // `ERR` is not the end: the kernel reports it if a signal has interrupted the poll.
             let events = polled[0].revents();
             if events.contains(PollFlags::IN) {
                 if let Some(held) = self.listener.receive()? {
                     let hit = self.breakpoints_at(&held);
                     self.pass_breakpoints(held, hit)?;
                 }
-            } else if events.intersects(PollFlags::HUP | PollFlags::ERR) {
+            } else if events.contains(PollFlags::HUP) {
                 return Ok(()); // No process is left that could make a call.
             }
         }

@@ -213,7 +213,9 @@ pub(crate) fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]
 #[track_caller]
 pub(crate) fn expect(place: &Place, output: &Output, code: i32, words: &[&str]) -> String {
     let text = text(output);
-    assert_eq!(output.status.code(), Some(code), "{text}");
+    // The verdict comes last, because a CI server may keep only the end of its log.
+    let [progress, report] = [&output.stderr, &output.stdout].map(|it| String::from_utf8_lossy(it));
+    assert_eq!(output.status.code(), Some(code), "{progress}{report}");
     for word in words {
         assert!(text.contains(word), "no `{word}` in: {text}");
     }

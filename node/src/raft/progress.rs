@@ -165,9 +165,9 @@ impl Progress {
         self.repairing = repairing;
     }
 
-    /// Whether a rejection shows that the peer has lost entries that it acknowledged. A rejection
-    /// from a round that the peer has already answered may only have been delayed.
-    pub(super) fn has_lost_entries(&self, prev_index: LogIndex, round: u64) -> bool {
+    /// Whether the peer rejects, in a new round, entries that it has acknowledged. Reordered
+    /// messages can rarely look the same. Then the leader only sends some entries twice.
+    pub(super) fn may_have_lost_entries(&self, prev_index: LogIndex, round: u64) -> bool {
         round > self.acked_round && prev_index <= self.match_index
     }
 

@@ -205,7 +205,7 @@ impl Raft {
         let may_lose_disk = !self.configuration().is_voter(from);
         let Role::Leader(leadership) = &mut self.role else { return };
         let Some(progress) = leadership.progress.get_mut(&from) else { return };
-        if may_lose_disk && progress.has_lost_entries(prev_index, round) {
+        if may_lose_disk && progress.may_have_lost_entries(prev_index, round) {
             progress.forget_acknowledgements();
         }
         // A rejection confirms the leadership as well, because it is of the same term.

@@ -87,7 +87,7 @@ impl Supervisor {
                 Ok(_) | Err(Errno::INTR) => {}
                 Err(error) => return Err(error.into()),
             }
-            // `ERR` is not the end: the kernel reports it if a signal has interrupted the poll.
+            // `ERR` is not the end: it means that a signal came while the kernel waited for a lock.
             let events = polled[0].revents();
             if events.contains(PollFlags::IN) {
                 if let Some(held) = self.listener.receive()? {

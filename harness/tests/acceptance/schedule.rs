@@ -54,12 +54,14 @@ fn kill_is_injected_in_the_middle_of_a_membership_change() {
 #[test]
 fn cut_between_followers_has_no_effect_and_cut_that_follows_the_leader_has() {
     let place = Place::new();
-    let transfer = "  - at: 300ms\n    sequence:\n      \
+    // These runs end with their sequence, however late a busy host begins it.
+    let transfer = "  - after: recovery\n    sequence:\n      \
                     - { for: 700ms, all_of: [transfer: { to: n1 }] }\n      - ";
     let vacuous = "{ for: 1s, all_of: [partition: { grudge: { n2: [n3] }, direction: both }] }";
-    place.run(&workload("3s", &format!("{transfer}{vacuous}")), 3, &["keep-alives only"]);
+    place.run(&workload("1m", &format!("{transfer}{vacuous}")), 3, &["keep-alives only"]);
 
-    let follows = "{ for: 2s, all_of: [partition: { isolate: leader, follow: true }] }";
-    let printed = place.run(&workload("4s", &format!("{transfer}{follows}")), 0, &[]);
+    let follows = "{ inject: [partition: { isolate: leader, follow: true }] }\n      \
+                   - { on: { leader: elected }, within: 30s }\n      - { wait: 500ms }";
+    let printed = place.run(&workload("1m", &format!("{transfer}{follows}")), 0, &[]);
     assert!(!lines(&place, "move-fault").is_empty(), "{printed}");
 }

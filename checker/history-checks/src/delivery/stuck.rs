@@ -67,7 +67,9 @@ fn empty_before(traffic: &Traffic<'_>, replaced: u64, limit: u64) -> Vec<Option<
 
     let series = |(empty, changed): (&[u32], u64)| {
         let asked = |place: &u32| traffic.view(*place).invoked_time();
-        let first = *empty.iter().find(|place| asked(place) >= changed)?;
+        // The series begins with its first response, which need not be that to its first request.
+        let series = empty.iter().filter(|place| asked(place) >= changed);
+        let first = *series.min_by_key(|place| traffic.operation(**place).completed)?;
         let last = *empty.iter().rfind(|place| asked(place) < replaced)?;
         let watched = asked(&last).checked_sub(traffic.view(first).completed_time()?)?;
         if watched >= limit { Some(Looks { first, last }) } else { None }

@@ -400,6 +400,9 @@ fn message_that_comes_only_after_the_old_consumers_were_closed_is_stuck() {
     let stuck = vec!["message 8 was stuck with a live consumer".to_string()];
     let long = format!("{empty} later; {empty}");
     assert_eq!(verdict(["8", "7"], &long), (Verdict::Invalid, stuck));
+    // One consumer asks first, and is slow to respond.
+    let slow = format!("6 invoke receive; {empty} later; 6 ok receive null; {empty}");
+    assert_eq!(verdict(["8", "7"], &slow).0, Verdict::Invalid);
     // No later message has overtaken it.
     assert_eq!(verdict(["7", "8"], &long).0, Verdict::Valid);
 

@@ -102,7 +102,7 @@ impl Limits {
     fn check_gaps(&mut self, history: &History, name: &str, tracker: &GapTracker) {
         let Some(limit) = tracker.limit else { return };
         for gap in &tracker.too_long {
-            match self.host.outage_exemption(gap.from, gap.to, limit) {
+            match self.host.outage_exemption(gap.from, gap.to, limit.saturating_add(gap.paused)) {
                 None => self
                     .findings
                     .add("gap over the limit", || gap_violation(gap, history, name, limit)),
@@ -167,7 +167,9 @@ impl Limits {
         match recovery.is_in_time(history, limit) {
             Ok(true) => {}
             Ok(false) => {
-                match self.host.outage_exemption(recovery.ended, recovery.served(history), limit) {
+                let allowed = limit.saturating_add(recovery.rested);
+                match self.host.outage_exemption(recovery.ended, recovery.served(history), allowed)
+                {
                     None => self.findings.add("slow recovery", || recovery.violation(limit)),
                     Some(exemption) => {
                         let late = format!("too slow to recover after {}", recovery.fault.id);
@@ -214,6 +216,10 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
         None if gap.to < end_time(history) => format!("No {name} succeeded until it gave up."),
         None => format!("No {name} succeeded until the history ended."),
     });
+    if gap.paused > 0 {
+        let paused = duration(gap.paused);
+        steps.push(format!("The {paused} in which clients were not allowed to send do not count."));
+    }
 
     let length = duration(gap.length());
     let from = seconds(gap.from);
@@ -224,7 +230,7 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
         summary: format!(
             "no {name} succeeded for {length}, from {from} to {to}; the limit is {limit}"
         ),
-        time: Some(gap.from.saturating_add(gap.length())),
+        time: Some(gap.to),
         key: None,
         explanation: steps,
         operations: evidence([before, Some(attempt), after].into_iter().flatten().collect()),

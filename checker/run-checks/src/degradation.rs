@@ -108,9 +108,10 @@ impl Degradation<'_> {
 
     fn first_miss(&self, severity: Severity, host: &Host) -> Option<Miss> {
         let limit = u64::try_from(self.limit.as_nanos()).unwrap_or(u64::MAX);
-        self.calms.iter().find_map(|calm| {
-            let miss = calm.miss(severity, limit, host)?;
-            if self.is_outage_for_other_checks(calm) { None } else { Some(miss) }
+        self.calms.chunk_by(|_, next| next.continues_recovery).find_map(|parts| {
+            let miss = Calm::miss_across_rests(parts, severity, limit, host)?;
+            let is_outage = parts.iter().any(|calm| self.is_outage_for_other_checks(calm));
+            if is_outage { None } else { Some(miss) }
         })
     }
 

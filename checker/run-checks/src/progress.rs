@@ -101,7 +101,7 @@ fn conclude(
     let mut doubt = None;
     let mut exempt_ns = None;
     for stall in too_long {
-        match host.outage_exemption(stall.from, stall.to, within) {
+        match host.outage_exemption(stall.from, stall.to, within.saturating_add(stall.rested)) {
             None if operator::was_needed(history, stall.from, stall.to) => {
                 let length = duration(stall.length());
                 doubt = Some(format!("the cluster waited for an operator for {length}"));

@@ -17,6 +17,8 @@ use super::pauses::{paused, rests, without_writes};
 pub struct Gap {
     pub from: u64,
     pub to: u64,
+    /// How much of that time the clients were not allowed to ask.
+    pub paused: u64,
     /// The last success before the gap.
     pub before: Option<u32>,
     /// An operation for which a client waited when the gap began.
@@ -27,7 +29,15 @@ pub struct Gap {
 
 impl Gap {
     pub fn length(&self) -> u64 {
-        self.to - self.from
+        self.to - self.from - self.paused
+    }
+
+    /// Returns the part that lies in a time, which it must overlap. `pauses` are those that were
+    /// left out of the whole.
+    pub fn within(&self, from: u64, to: u64, pauses: &[Range<u64>]) -> Self {
+        let from = self.from.max(from);
+        let to = self.to.min(to).max(from);
+        Self { from, to, paused: paused(pauses, &(from..to)), ..*self }
     }
 }
 
@@ -140,9 +150,8 @@ impl GapTracker {
     /// Ends the current gap, if there is one. `after` is the success that ends it.
     pub fn close(&mut self, to: u64, after: Option<u32>) {
         let Some((from, attempt)) = self.since.take() else { return };
-        // Shorten the gap by its overlap with the pauses.
-        let from = from + paused(&self.pauses, &(from..to));
-        let gap = Gap { from, to, before: self.last_success, attempt, after };
+        let paused = paused(&self.pauses, &(from..to));
+        let gap = Gap { from, to, paused, before: self.last_success, attempt, after };
         if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
             self.longest = Some(gap);
         }

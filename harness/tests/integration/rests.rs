@@ -59,3 +59,22 @@ expect: { progress: { within: 5s }, recovers_within: 5s, recovery_max: 5s, recov
     let run = ["simulate", "rest.yaml", "--seed", "1", "--deny-warnings"];
     check(&place, &run, 0, &["PASS  every check holds"]);
 }
+
+#[test]
+fn outage_before_a_rest_does_not_count_as_one_of_a_healthy_majority() {
+    let place = Place::new();
+    place.file(
+        "rest.yaml",
+        "
+system: { kind: raft, nodes: 3 }
+clients: { count: 3, rate: 50/s }
+workload: { kind: register, keys: 3 }
+duration: 45s
+faults:
+  - at: 3s
+    sequence: [{ for: 15s, all_of: [kill: { node: majority }] }, { rest: 15s }]
+",
+    );
+    let run = ["simulate", "rest.yaml", "--seed", "1", "--deny-warnings"];
+    check(&place, &run, 0, &["PASS  every check holds"]);
+}

@@ -11,6 +11,7 @@ mod end;
 mod unprovoked;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use checker_base::history::{History, Outcome, Stage, View};
 use checker_base::sort::SharedSort;
@@ -21,6 +22,7 @@ use checker_timeline::faults::{by_fault, faults};
 use checker_timeline::gaps::{self, Gap};
 use checker_timeline::host::Host;
 use checker_timeline::leaders::Leaders;
+use checker_timeline::pauses::{rests, without_writes};
 use checker_timeline::responses::is_served;
 use checker_timeline::shard_leaders::ShardLeaders;
 use checker_timeline::suite::is_single_test;
@@ -196,24 +198,27 @@ fn add_gaps(incidents: &mut [Incident], history: &History, demands: &Demands) {
     let of_writes = gaps::among_writes(history, |operation| demands.is_write(operation), is_ok);
     let of_reads = gaps::among(history, |operation| !demands.is_write(operation), is_ok);
     let of_all = gaps::among(history, |_| true, is_served);
+    let rests = rests(history);
+    let without_writes = without_writes(history);
 
     let mut next = u64::MAX;
     for incident in incidents.iter_mut().rev() {
         // Clients that hang in reads attempt no write, and the other way round.
-        let total = longest_gap(incident, &of_all, next);
+        let total = longest_gap(incident, &of_all, &rests, next);
         if !of_writes.is_empty() {
-            incident.write_gap_ns = longest_gap(incident, &of_writes, next).max(total);
+            incident.write_gap_ns =
+                longest_gap(incident, &of_writes, &without_writes, next).max(total);
         }
         if !of_reads.is_empty() {
-            incident.read_gap_ns = longest_gap(incident, &of_reads, next).max(total);
+            incident.read_gap_ns = longest_gap(incident, &of_reads, &rests, next).max(total);
         }
         next = incident.began;
     }
 }
 
 /// A gap that begins in an incident counts until the `next` one: reads may return after writes.
-fn longest_gap(incident: &Incident, gaps: &[Gap], next: u64) -> Option<u64> {
-    let length = |gap: &Gap| gap.to.min(next).saturating_sub(gap.from.max(incident.began));
+fn longest_gap(incident: &Incident, gaps: &[Gap], pauses: &[Range<u64>], next: u64) -> Option<u64> {
+    let length = |gap: &Gap| gap.within(incident.began, next, pauses).length();
     gaps::overlapping(gaps, incident.began, incident.end()).map(length).max()
 }
 

@@ -7,6 +7,7 @@ use checker_base::sort::SharedSort;
 use checker_timeline::demands::Demands;
 use checker_timeline::gaps::{self, Gap};
 use checker_timeline::leaders::Leaders;
+use checker_timeline::pauses::without_writes;
 use checker_timeline::responses::is_served;
 use checker_timeline::service::success_times;
 use checker_timeline::suite::Outline;
@@ -66,6 +67,8 @@ fn calm_times(whole: Range<u64>, incidents: &[Incident]) -> Vec<Range<u64>> {
 #[derive(Default)]
 struct Outages {
     gaps: Vec<Gap>,
+    /// The times that the gaps leave out.
+    pauses: Vec<Range<u64>>,
     length_min: u64,
 }
 
@@ -86,14 +89,15 @@ impl Outages {
         let mut gaps = gaps::among_writes(history, counts, is_served);
         // The wait for the first success belongs to the start of the cluster.
         gaps.retain(|gap| gap.before.is_some() && gap.length() > length_min);
-        Self { gaps, length_min }
+        Self { gaps, pauses: without_writes(history), length_min }
     }
 
     /// Lists those that begin in a time, and are long enough before it ends.
     fn within(&self, calm: &Range<u64>) -> Vec<Range<u64>> {
         let mut outages = Vec::new();
         for gap in gaps::overlapping(&self.gaps, calm.start, calm.end) {
-            if gap.from >= calm.start && calm.end - gap.from > self.length_min {
+            let length = gap.within(calm.start, calm.end, &self.pauses).length();
+            if gap.from >= calm.start && length > self.length_min {
                 let end = if gap.after.is_some() { gap.to } else { NEVER };
                 outages.push(gap.from..end);
             }

@@ -7,6 +7,7 @@ use checker_timeline::conditions::{Premise, healthy_stretches};
 use checker_timeline::demands::ProgressOf;
 use checker_timeline::faults::faults;
 use checker_timeline::gaps::{self, Gap};
+use checker_timeline::pauses::without_writes;
 use checker_timeline::pauses::{paused, rests, writes_held};
 use checker_timeline::responses::is_served;
 
@@ -129,14 +130,16 @@ fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
         return None; // Most runs have none, and healthy majorities are expensive to find.
     }
 
+    let pauses = without_writes(run.history);
     let mut outages = Vec::new();
     for stretch in healthy_stretches(&run.periods, Premise::Majority, u64::MAX) {
         for gap in gaps::overlapping(&gaps, stretch.from, stretch.to) {
-            let from = gap.from.max(stretch.from);
-            let to = gap.to.min(stretch.to);
-            let healthy = to - from;
-            if healthy > allowed && run.host.outage_exemption(from, to, allowed).is_none() {
-                outages.push((*gap, healthy));
+            let healthy = gap.within(stretch.from, stretch.to, &pauses);
+            let limit = allowed.saturating_add(healthy.paused);
+            if healthy.length() > allowed
+                && run.host.outage_exemption(healthy.from, healthy.to, limit).is_none()
+            {
+                outages.push((*gap, healthy.length()));
             }
         }
     }

@@ -20,6 +20,9 @@ pub struct Calm {
     /// The baseline at its start, by kind of operation. Without any, nothing was compared.
     pub baseline: BTreeMap<String, Level>,
     pub shortfalls: Vec<Shortfall>,
+    /// Whether only a rest of the clients lies between it and the calm time before, at whose end
+    /// the system was not back. The limit for recovery then goes on.
+    pub continues_recovery: bool,
     /// The successes per second that it was last compared with.
     pub(super) baseline_rate: f64,
     /// Whether something that never failed before has just failed, too seldom for a shortfall.
@@ -105,6 +108,12 @@ impl Calm {
         self.is_back() || had_no_trouble || self.has_good_window && was_brief
     }
 
+    /// Whether the limit for recovery goes on after a rest. A moment between two rests, without a
+    /// success, changes nothing.
+    pub(super) fn is_still_recovering(&self) -> bool {
+        !self.has_recovered() || self.continues_recovery && self.successes == 0
+    }
+
     /// Returns the end of the last shortfall that belongs to the incident. A relapse does, unless
     /// it is brief and the system had long been well.
     pub fn below_until(&self) -> Option<u64> {
@@ -156,21 +165,43 @@ impl Calm {
     /// Finds out whether the system was still below its baseline after `limit`, or fell below it
     /// again. A slow host stretches the limit, to twice its length at most.
     pub fn miss(&self, severity: Severity, limit: u64, host: &Host) -> Option<Miss> {
-        let shortfalls = self.counting(severity, host);
-        let below = united(shortfalls.iter().map(|shortfall| shortfall.time.clone()));
+        Self::miss_across_rests(std::slice::from_ref(self), severity, limit, host)
+    }
 
-        let is_late = |place: usize| {
-            let end = below[place].end;
-            let elapsed = end - self.time.start;
-            let stretched = limit.saturating_add(host.slow(self.time.start, end).min(limit));
-            let period = limit.max(MEMORY).min(elapsed);
-            let allowed = match severity {
-                Severity::Warning => period / 3,
-                Severity::Violation => period / 3 * 2,
-            };
-            elapsed > stretched && covered(&below[..=place], period) > allowed
-        };
-        if (0..below.len()).any(is_late) { self.describe(shortfalls) } else { None }
+    /// Does the same for the parts of a recovery, without the rests between them.
+    pub fn miss_across_rests(
+        parts: &[Self],
+        severity: Severity,
+        limit: u64,
+        host: &Host,
+    ) -> Option<Miss> {
+        let first = parts.first()?;
+        let mut shortfalls = Vec::new();
+        // These times count from the heal, and leave out the rests.
+        let mut below = Vec::new();
+        let mut before_part = 0;
+        let mut is_late = false;
+
+        for part in parts {
+            let counting = part.counting(severity, host);
+            let since_heal = |time: u64| before_part + time.saturating_sub(part.time.start);
+            for time in united(counting.iter().map(|shortfall| shortfall.time.clone())) {
+                let elapsed = since_heal(time.end);
+                below.push(since_heal(time.start)..elapsed);
+
+                let slow = host.slow(first.time.start, time.end);
+                let stretched = limit.saturating_add(slow.min(limit));
+                let period = limit.max(MEMORY).min(elapsed);
+                let allowed = match severity {
+                    Severity::Warning => period / 3,
+                    Severity::Violation => period / 3 * 2,
+                };
+                is_late = is_late || elapsed > stretched && covered(&below, period) > allowed;
+            }
+            before_part = since_heal(part.time.end);
+            shortfalls.extend(counting);
+        }
+        if is_late { first.describe(shortfalls) } else { None }
     }
 
     /// Adds a window that has been compared. A shortfall that lasts until its end began at

@@ -117,6 +117,26 @@ fn healthy_system_is_back_a_second_after_the_heal() {
 }
 
 #[test]
+fn rests_neither_restart_the_limit_nor_count_towards_it() {
+    // The clients rest for one second of every three.
+    let is_missed = |back: f64| {
+        let mut scenario = Scenario { end: 40.0, ..Scenario::new() };
+        for from in (7..37).step_by(3).map(f64::from) {
+            scenario = scenario
+                .line(from, json!({ "f": "rest-started", "value": {} }))
+                .line(from + 1.0, json!({ "f": "rest-ended", "value": {} }));
+        }
+        let is_bad = |it: &Asked| (HEAL..back).contains(&it.time) && !it.number.is_multiple_of(5);
+        let calms = scenario.calms(|it| fails_if(is_bad(it)));
+        calms.chunk_by(|_, next| next.continues_recovery).any(|parts| {
+            Calm::miss_across_rests(parts, Severity::Violation, DEFAULT_LIMIT, &Host::default())
+                .is_some()
+        })
+    };
+    assert_eq!([is_missed(HEAL + 12.0), is_missed(HEAL + 21.0)], [false, true]);
+}
+
+#[test]
 fn one_key_that_rejects_writes_is_named_even_if_it_is_rare() {
     let server = |it: &Asked| fails_if(it.time > HEAL && it.kind == "write" && it.key == 0);
     for keys in [4, 20] {

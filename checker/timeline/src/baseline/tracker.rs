@@ -34,6 +34,8 @@ pub struct Tracker {
     /// The baseline from before the permanent faults, in case they end.
     original: Option<Baseline>,
     current: Option<Comparison>,
+    /// Whether the last change was a rest that began before the system was back.
+    rests_during_recovery: bool,
     ended: Vec<Calm>,
 }
 
@@ -48,6 +50,7 @@ impl Tracker {
             baseline: None,
             original: None,
             current: None,
+            rests_during_recovery: false,
             ended: Vec::new(),
         }
     }
@@ -74,6 +77,7 @@ impl Tracker {
         let down_before = self.situation.down.clone();
         let was_rest = self.situation.only_rests();
         let Some(change) = self.situation.note(line) else { return };
+        let continues_recovery = std::mem::take(&mut self.rests_during_recovery);
         let was_calm = self.end_calm(line.time) || was_rest;
 
         match change {
@@ -95,7 +99,9 @@ impl Tracker {
 
         if self.is_calm() {
             self.clients.start_counting(line.time);
-            self.current = Some(Comparison::new(line.time, self.baseline.as_ref()));
+            let mut comparison = Comparison::new(line.time, self.baseline.as_ref());
+            comparison.calm.continues_recovery = continues_recovery;
+            self.current = Some(comparison);
         }
     }
 
@@ -152,6 +158,7 @@ impl Tracker {
         }
         self.clients.stop_counting();
         let Some(Comparison { calm, candidates, .. }) = self.current.take() else { return false };
+        self.rests_during_recovery = self.situation.only_rests() && calm.is_still_recovering();
         if calm.has_recovered() {
             self.good.append(&candidates);
         }

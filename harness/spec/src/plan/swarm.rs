@@ -79,9 +79,11 @@ fn swarm(workload: &Workload, seed: u64) -> (Vec<FaultRule>, Vec<LeftOut>) {
 
     // A swarm run needs at least one fault. Prefer a rule with a time, because an event may never
     // happen.
-    let is_timed = |rule: &FaultRule| !matches!(rule.when, When::On(..));
-    let timed: Vec<_> = (0..rules.len()).filter(|&place| is_timed(&rules[place].rule)).collect();
-    let candidates = if timed.is_empty() { (0..rules.len()).collect() } else { timed };
+    let has_faults = |place: &usize| rules[*place].rule.faults().next().is_some();
+    let is_timed = |place: &usize| !matches!(rules[*place].rule.when, When::On(..));
+    let with_faults: Vec<_> = (0..rules.len()).filter(has_faults).collect();
+    let timed: Vec<_> = with_faults.iter().copied().filter(is_timed).collect();
+    let candidates = if timed.is_empty() { with_faults } else { timed };
     if let Some(place) = random.pick(&candidates)
         && candidates.iter().all(|&place| !rules[place].is_kept)
     {
@@ -184,6 +186,18 @@ mod tests {
         assert_eq!(none, 0, "a run without a fault");
         assert!((1..100).contains(&all), "all of it in {all} of 200 runs");
         assert!(shapes.len() >= 7, "{shapes:?}");
+    }
+
+    #[test]
+    fn rest_alone_is_no_fault() {
+        let workload = with_faults(
+            "\n  - { at: 2s, sequence: [rest: 2s] }\n  \
+             - { every: 3s, for: 1s, all_of: [kill: { node: leader }] }",
+        );
+        for seed in 0..50 {
+            let (rules, _) = swarm(&workload, seed);
+            assert!(rules.iter().any(|rule| rule.faults().next().is_some()), "seed {seed}");
+        }
     }
 
     #[test]

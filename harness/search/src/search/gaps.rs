@@ -131,7 +131,6 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
         all.push("`responses` faults: no request over TCP was seen between two hosts".into());
     }
-    all.extend(rare_requests(state));
     let encrypted = state.requests.iter().filter(|(_, kind)| kind.name == RequestKind::ENCRYPTED);
     for (client, kind) in encrypted {
         let senders = if kind.of_clients { format!("`{client}` clients") } else { "nodes".into() };
@@ -146,7 +145,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
 }
 
 /// Names the kinds of request that no scenario aims at.
-fn rare_requests(state: &State) -> Option<String> {
+pub(super) fn rare_requests(state: &State) -> Option<String> {
     let has_scenario = |name: &str| state.requests.iter().any(|(_, kind)| kind.name == name);
     let names = state.rare_requests.iter().map(String::as_str).filter(|name| !has_scenario(name));
     let mut names = Vec::from_iter(names.take(NAMES_MAX + 1));

@@ -130,8 +130,8 @@ impl Jobs<'_> {
         }
 
         // The run ends with its last rule. This limit only has to exceed what that may take.
-        let full =
-            (subject.recovery(timing) + 2 * timing.wait_limit()) * (scenarios.len() as u32 + 1);
+        let full = (subject.recovery(timing) + 2 * subject.wait_limit(timing))
+            * (scenarios.len() as u32 + 1);
         let rules = scenarios.iter().map(Scenario::rule).collect();
         let mut workload = subject.with_rules(&setup, rules, timing, full, self.seed);
         if self.expects_failover() && purpose != Purpose::Failover {

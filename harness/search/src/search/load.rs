@@ -92,9 +92,12 @@ impl Subject {
         })
     }
 
-    /// Returns the clients' timeout, if the system file sets it.
+    /// Returns the clients' timeout, if `--set` or the system file sets it.
     pub(super) fn own_timeout(&self) -> Option<Duration> {
-        self.file.as_ref()?.search.timeout
+        match self.overrides["clients"]["timeout"].as_str() {
+            Some(text) => humantime::parse_duration(text).ok(),
+            None => self.file.as_ref()?.search.timeout,
+        }
     }
 
     /// Chooses the routing. Pinned clients keep talking to a deposed leader, and those that follow

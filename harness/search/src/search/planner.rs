@@ -24,7 +24,7 @@ use super::status::{Status, StatusDisplay};
 use super::{catalog, confirming, situations};
 use crate::runner::{Planner, Run, RunPlan, Runner};
 
-/// The seconds that a run takes after its last fault.
+/// The seconds that a run takes after its last fault, at least.
 const AFTERMATH: f64 = 5.0;
 /// The seeds of two shards are so far apart.
 const SEEDS_PER_SHARD: u64 = 1_000_000;
@@ -285,6 +285,7 @@ impl<'a> SearchPlanner<'a> {
     fn jobs(&self) -> Jobs<'_> {
         let state = &self.archive.state;
         let time = self.search.time;
+        let overhead = state.overhead.unwrap_or_default().max(state.timing.start + AFTERMATH);
         Jobs {
             subject: &self.search.subject,
             known: &self.search.known,
@@ -294,7 +295,7 @@ impl<'a> SearchPlanner<'a> {
             seed: self.first_seed.wrapping_add(self.number),
             time,
             clusters_max: self.clusters_max,
-            left: time.as_secs_f64() - self.now() - state.timing.start - AFTERMATH,
+            left: time.as_secs_f64() - self.now() - overhead,
         }
     }
 

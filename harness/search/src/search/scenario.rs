@@ -307,7 +307,7 @@ impl<'a> Writer<'a> {
         if self.voters() < 3 {
             self.wait(1.0)
         } else if victim == "follower" || self.timing.fails_over(fault) {
-            [await_event(served, self.wait_limit()), self.wait(0.3)].concat()
+            [await_event(served, self.wait_for_writes()), self.wait(0.3)].concat()
         } else {
             self.allow_for(served, 1.0, self.timing.failover_limit())
         }
@@ -341,7 +341,8 @@ impl<'a> Writer<'a> {
         if self.timing.fails_over("kill") {
             [self.served(), self.wait(0.3)].concat()
         } else {
-            self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0, self.timing.wait_limit())
+            let limit = self.subject.wait_limit(self.timing);
+            self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0, limit)
         }
     }
 
@@ -358,14 +359,14 @@ impl<'a> Writer<'a> {
 
     /// Waits until the cluster has acknowledged some writes.
     pub(super) fn served(&self) -> Vec<Value> {
-        await_event(json!({ "served": { "writes": WRITES } }), self.wait_limit())
+        await_event(json!({ "served": { "writes": WRITES } }), self.wait_for_writes())
     }
 
     /// Returns how long to wait for writes. An outage must be able to exceed the user's limit.
-    fn wait_limit(&self) -> Duration {
+    fn wait_for_writes(&self) -> Duration {
         let limit = self.subject.overrides["expect"]["progress"]["within"].as_str();
         let limit = limit.and_then(|text| humantime::parse_duration(text).ok());
-        self.timing.wait_limit().max(2 * limit.unwrap_or_default())
+        self.subject.wait_limit(self.timing).max(2 * limit.unwrap_or_default())
     }
 
     pub(super) fn ready(&self) -> Vec<Value> {

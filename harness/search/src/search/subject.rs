@@ -185,8 +185,8 @@ impl Subject {
 
     /// Returns how long a healthy majority may serve no write. Its clients may all wait for a
     /// faulty node until their timeout, and then need time to reach another.
-    fn wait_limit(&self, timing: &Timing) -> Duration {
-        timing.wait_limit().max(2 * self.own_timeout().unwrap_or_default())
+    pub(super) fn wait_limit(&self, timing: &Timing) -> Duration {
+        timing.measured_limit().max(2 * self.own_timeout().unwrap_or_default())
     }
 
     /// Returns how long a cluster waits before it ends as stalled: at least the user's limit.

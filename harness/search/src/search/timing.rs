@@ -95,10 +95,10 @@ impl Timing {
         self.failover.values().any(Option::is_some)
     }
 
-    /// Returns how long a healthy majority may serve no write before that counts as a stall: the
-    /// longest of five failovers, three starts, and 1.5 times the longest successful wait so far.
-    /// The last is kept between 10 and 60 s, or between 5 and 10 s if waits are shortened.
-    pub(super) fn wait_limit(&self) -> Duration {
+    /// Returns how long a healthy majority may serve no write, by what was measured: the longest of
+    /// five failovers, three starts, and 1.5 times the longest successful wait so far. The last is
+    /// kept between 10 and 60 s, or between 5 and 10 s if waits are shortened.
+    pub(super) fn measured_limit(&self) -> Duration {
         let (factor, measured) = if self.shortens_waits {
             (2.0, (1.5 * self.longest_wait).clamp(5.0, 10.0))
         } else {
@@ -109,12 +109,13 @@ impl Timing {
 
     /// Returns how long to wait for a failover that may never come. No node has to start for it.
     pub(super) fn failover_limit(&self) -> Duration {
-        self.t(5.0).max(FAILOVER_LIMIT_MIN).min(self.wait_limit())
+        self.t(5.0).max(FAILOVER_LIMIT_MIN).min(self.measured_limit())
     }
 
     /// Whether scenarios wait for a cluster in the same way with both timings.
     pub(super) fn has_same_waits(&self, other: &Self) -> bool {
-        self.wait_limit() == other.wait_limit() && self.shortens_waits == other.shortens_waits
+        self.measured_limit() == other.measured_limit()
+            && self.shortens_waits == other.shortens_waits
     }
 
     /// Says what was seen after a fault on the leader, if no write was.

@@ -8,6 +8,7 @@ use faultline_base::console::counted;
 
 use super::findings::Group;
 use super::record::{Purpose, UnknownCause};
+use super::scenario::Family;
 use super::stalls::{Certainty, Stall};
 use super::state::State;
 use crate::campaign::Known;
@@ -145,9 +146,13 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
         return Some(format!("only {checked} of {} had a verdict", counted(runs, "run")));
     }
 
-    let has_complete_scenario = state.scenarios.values().any(|plays| plays.complete > 0);
-    if !has_complete_scenario {
+    let complete = || state.scenarios.values().filter(|plays| plays.complete > 0);
+    if complete().next().is_none() {
         return Some("no scenario was reached".into());
+    }
+    // A rest may come without any fault.
+    if complete().all(|plays| plays.family == Family::Rest) {
+        return Some("only the scenarios with rests were reached: raise --time".into());
     }
     None
 }

@@ -34,7 +34,13 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
     for client in &writer.subject.clients {
         let is_program = writer.subject.is_program(client);
         let kinds = requests.iter().filter(|(name, _)| *name == client.name).map(|(_, kind)| kind);
-        if is_program {
+        // The first run shows the requests of one client. Others show theirs in these scenarios.
+        let sends_requests = if kinds.clone().next().is_some() {
+            kinds.clone().any(|kind| kind.of_clients)
+        } else {
+            requests.iter().any(|(_, kind)| kind.of_clients)
+        };
+        if is_program && sends_requests {
             all.extend(of_any_request(writer, client, kinds.clone()));
         }
         // If a library has no commit, as with INCR, each of its writes is one.
@@ -72,14 +78,11 @@ fn of_any_request<'a>(
     kinds: impl Iterator<Item = &'a RequestKind>,
 ) -> Vec<Scenario> {
     let own = Vec::from_iter(kinds.filter(|kind| kind.of_clients));
-    if own.is_empty() {
-        return Vec::new();
-    }
     let any = RequestKind {
         name: "any request".into(),
         pattern: None,
         purpose: RequestPurpose::Commit,
-        is_http: own.iter().all(|kind| kind.is_http),
+        is_http: !own.is_empty() && own.iter().all(|kind| kind.is_http),
         of_clients: true,
     };
 

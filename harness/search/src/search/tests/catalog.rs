@@ -11,7 +11,7 @@ use super::{record, subject, timing};
 use crate::search::catalog::{Requests, scenarios};
 use crate::search::choice::Chooser;
 use crate::search::crash_points::CrashPoint;
-use crate::search::gaps::skipped;
+use crate::search::gaps;
 use crate::search::job::{Job, Jobs};
 use crate::search::random::Pool;
 use crate::search::record::{Line, Outcome, Played, Purpose};
@@ -299,6 +299,18 @@ fn lock_library_loses_the_responses_to_any_request_and_to_each_kind() {
 }
 
 #[test]
+fn client_that_has_not_run_yet_loses_the_responses_to_any_request() {
+    let directory = tempfile::tempdir().unwrap();
+    let subject = library(directory.path(), "lock");
+    let count = |requests| {
+        let all = scenarios(&subject, &timing(), None, &requests);
+        all.iter().filter(|it| it.needs.has("responses")).count()
+    };
+    // These requests are those of another client.
+    assert_eq!([count(requests()), count(Default::default())], [4, 0]);
+}
+
+#[test]
 fn search_of_a_library_spends_most_clusters_on_its_responses() {
     let directory = tempfile::tempdir().unwrap();
     let jobs = explore(&library(directory.path(), "register"), 10, |_| false);
@@ -311,6 +323,6 @@ fn search_of_a_library_spends_most_clusters_on_its_responses() {
 fn report_names_the_rare_requests_that_no_scenario_aims_at() {
     let rare_requests = ["HELLO", "POST"].map(String::from).into();
     let state = State { requests: requests(), rare_requests, ..State::default() };
-    let lines = skipped(&subject("etcd"), &state);
-    assert!(lines.iter().any(|line| line.ends_with("a rare request: HELLO")), "{lines:?}");
+    let line = gaps::rare_requests(&state).unwrap();
+    assert!(line.ends_with("a rare request: HELLO"), "{line}");
 }

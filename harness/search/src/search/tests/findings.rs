@@ -309,6 +309,22 @@ fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_be
 }
 
 #[test]
+fn search_that_has_only_let_its_clients_rest_does_not_pass() {
+    let mut state = State::default();
+    let mut play = |family, name: &str| {
+        state.add(&Line::Scenarios([(family, name.to_string())].into()));
+        let scenarios = vec![Played { name: name.into(), ..Played::default() }];
+        let run = record(Purpose::Explore(family), &Value::Null, &[]);
+        state.add(&Line::Run(Box::new(Record { scenarios, ..run })));
+        why_unknown(&state)
+    };
+    assert!(
+        play(Family::Rest, "clients rest").unwrap().starts_with("only the scenarios with rests")
+    );
+    assert_eq!(play(Family::Crash, "kill all"), None);
+}
+
+#[test]
 fn stall_without_faults_lets_a_search_go_on_but_not_pass() {
     let after_stall = |cause| {
         let mut state = search(&vec![workload(&[]); 9], |_| vec![]);

@@ -135,4 +135,5 @@ fn client_that_waits_for_its_long_timeout_is_no_outage() {
     };
     assert_eq!(limits(server("search: { timeout: 1s }")), limits(server("")));
     assert_eq!(limits(server("search: { timeout: 45s }")), [90, 180]);
+    assert_eq!(limits(with_setting("etcd", "clients.timeout=45s")), [90, 180]);
 }

@@ -162,7 +162,7 @@ fn slow_start_stretches_only_the_waits_for_a_restart() {
         let routed = subject.default_setup().with("clients.routing", "leader");
         let load = subject.load_of(&routed, &timing, 0, &Needs::default());
         let others = json!([writer.wait(2.0), writer.fall_behind("leader", "kill"), load]);
-        (timing.wait_limit().as_secs(), others)
+        (subject.wait_limit(&timing).as_secs(), others)
     };
     assert_eq!((waits(2.0).0, waits(16.0).0), (10, 48));
     assert_eq!(waits(2.0).1, waits(16.0).1);

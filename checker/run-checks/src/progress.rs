@@ -331,6 +331,23 @@ impl Stall<'_> {
             |operation: &View<'_>| (self.from..self.to).contains(&operation.invoked_time());
         let asked: Vec<_> =
             history.views().filter(during).filter(|it| self.goal.includes(it)).collect();
+
+        let mut explanation = vec![
+            format!(
+                "From {} to {} no fault touched {voters}, their links to each other or to clients.",
+                seconds(self.stretch.from),
+                seconds(self.stretch.to)
+            ),
+            format!(
+                "Clients began {} {} from {from} to {to}; none succeeded.",
+                asked.len(),
+                if self.goal.needs_writes() { "writes" } else { "operations" }
+            ),
+        ];
+        if self.rested > 0 {
+            explanation.push(format!("Their rest of {} does not count.", duration(self.rested)));
+        }
+
         Violation {
             fingerprint: fingerprint!(
                 "{} succeeded for {N}, from {N} to {N}, though a majority was healthy; the \
@@ -345,18 +362,7 @@ impl Stall<'_> {
             ),
             time: Some(self.to),
             key: None,
-            explanation: vec![
-                format!(
-                    "From {} to {} no fault touched {voters}, their links to each other or to clients.",
-                    seconds(self.stretch.from),
-                    seconds(self.stretch.to)
-                ),
-                format!(
-                    "Clients began {} {} from {from} to {to}; none succeeded.",
-                    asked.len(),
-                    if self.goal.needs_writes() { "writes" } else { "operations" }
-                ),
-            ],
+            explanation,
             operations: evidence(asked.first().into_iter().chain(asked.last()).copied().collect()),
             cycle: vec![],
             outage: Some(Outage::during(self.from..self.to)),

@@ -33,7 +33,7 @@ fn server_that_loses_data_when_it_is_idle_fails_only_with_a_rest() {
     check(&place, &["run", "rest.yaml", "--set", "faults=none", "--set", "duration=4s"], 0, &[]);
 }
 
-/// The first fault begins in a rest. The next rest begins in an election, and exceeds every limit.
+/// The first fault lies in a rest. The next rest begins in an election, and exceeds every limit.
 #[test]
 fn rest_is_no_outage_and_no_slow_recovery() {
     let place = Place::new();
@@ -47,8 +47,8 @@ duration: 50s
 faults:
   - at: 3s
     sequence:
-      - { rest: 2s, next: 1s }
-      - { for: 2s, all_of: [pause: { node: follower }] }
+      - { rest: 4s, next: 2s }
+      - { for: 1s, all_of: [kill: { node: follower }] }
       - { wait: 3s }
       - { for: 1s, next: 50ms, all_of: [kill: { node: leader }] }
       - { rest: 20s }

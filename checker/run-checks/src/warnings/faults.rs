@@ -7,7 +7,7 @@ use checker_base::history::{History, NEVER};
 use checker_base::nemesis::FaultLine;
 use checker_base::text::{counted, escaped, name, seconds};
 use checker_timeline::leaders::Leaders;
-use checker_timeline::pauses::idle_clients;
+use checker_timeline::pauses::{idle_clients, rests};
 use checker_timeline::shard_leaders::ShardLeaders;
 use checker_timeline::suite::{Outline, is_single_test};
 
@@ -43,7 +43,12 @@ pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
 /// Names the first incident during which no client sent anything.
 pub(super) fn without_requests(run: &Run<'_>) -> Vec<String> {
     let silences = silences(run.history);
-    let mut unmet = (1..).zip(run.incidents).filter(|(_, it)| is_within_silence(it, &silences));
+    let rests = rests(run.history);
+    // A fault in a rest is meant to meet no request.
+    let is_in_rest = |incident: &Incident| rests.iter().any(|rest| rest.contains(&incident.began));
+    let is_unmet =
+        |incident: &Incident| is_within_silence(incident, &silences) && !is_in_rest(incident);
+    let mut unmet = (1..).zip(run.incidents).filter(|(_, it)| is_unmet(it));
     let Some((number, first)) = unmet.next() else { return Vec::new() };
     let more = match unmet.count() {
         0 => String::new(),

@@ -280,8 +280,15 @@ impl Chooser<'_> {
     fn alternatives(&self, scenarios: &[Scenario]) -> Vec<(&str, Vec<Weighted>)> {
         let family = scenarios[0].family;
         let mut alternatives = Vec::new();
-        for (key, values) in &self.jobs.subject.options {
-            let values = values.iter().map(|value| Weighted { value: value.clone(), weight: 1.0 });
+        let subject = self.jobs.subject;
+        for (key, values) in &subject.options {
+            // Frequent snapshots hide the bugs of a long log, and a scenario of the catalog may get
+            // only one try. Those that need snapshots have the settings already.
+            let is_offered = |value: &&Value| {
+                family == Family::Random || !subject.is_only_for_snapshots(key, value)
+            };
+            let values = values.iter().filter(is_offered);
+            let values = values.map(|value| Weighted { value: value.clone(), weight: 1.0 });
             alternatives.push((key.as_str(), values.collect()));
         }
         let weighted = |it: &Client| Weighted { value: json!(it.name), weight: it.weight(family) };

@@ -239,6 +239,15 @@ impl Subject {
         self.file.as_ref()?.search.snapshots.as_ref()
     }
 
+    /// Whether a value of an option comes from `search.snapshots`, and not from `search.with`.
+    pub(super) fn is_only_for_snapshots(&self, key: &str, value: &Value) -> bool {
+        let Some(search) = self.file.as_ref().map(|file| &file.search) else { return false };
+        let is_varied = |name: &str| search.with.get(name).is_some_and(|all| all.contains(value));
+        let mut settings = search.snapshots.iter().flat_map(|it| &it.with);
+        settings
+            .any(|(name, small)| key_of_setting(name) == key && small == value && !is_varied(name))
+    }
+
     /// Adds the settings under which a node soon needs a snapshot, except those that `--set` fixes.
     pub(super) fn with_small_snapshots(&self, mut setup: Setup) -> Setup {
         for (name, value) in self.snapshots().iter().flat_map(|it| &it.with) {
@@ -276,7 +285,6 @@ impl Subject {
         for (name, values) in &file.search.with {
             options.insert(key_of_setting(name), values.clone());
         }
-        // Frequent snapshots hide the bugs of a long log, so the default limits are tested too.
         for (name, small) in self.snapshots().iter().flat_map(|it| &it.with) {
             let values = options.entry(key_of_setting(name)).or_insert_with(|| vec![Value::Null]);
             if !values.contains(small) {

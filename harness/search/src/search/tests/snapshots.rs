@@ -17,7 +17,7 @@ use crate::search::subject::Subject;
 use crate::search::{Archive, Summary};
 
 #[test]
-fn catch_ups_and_file_operations_have_small_limits_and_other_families_have_both() {
+fn catch_ups_and_file_operations_have_small_limits_and_random_combinations_have_both() {
     for name in ["etcd", "consul", "nomad", "vault"] {
         let jobs = explore(&subject(name), 60, |_| false);
         let limits = |family| {
@@ -27,6 +27,9 @@ fn catch_ups_and_file_operations_have_small_limits_and_other_families_have_both(
         };
         for family in [Family::CatchUp, Family::CrashPoint, Family::Hold] {
             assert_eq!(limits(family), [Some(20)].into(), "{name}: {family:?}");
+        }
+        for family in [Family::Disk, Family::Return, Family::Crash] {
+            assert_eq!(limits(family), [None].into(), "{name}: {family:?}");
         }
         assert_eq!(limits(Family::Random), [None, Some(20)].into(), "{name}");
     }

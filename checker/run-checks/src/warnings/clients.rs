@@ -7,8 +7,7 @@ use checker_timeline::conditions::{Premise, healthy_stretches};
 use checker_timeline::demands::ProgressOf;
 use checker_timeline::faults::faults;
 use checker_timeline::gaps::{self, Gap};
-use checker_timeline::pauses::without_writes;
-use checker_timeline::pauses::{paused, rests, writes_held};
+use checker_timeline::pauses::{paused, rests, without_writes, writes_held};
 use checker_timeline::responses::is_served;
 
 use super::super::evidence::ZERO_AS_MISSING;

@@ -8,8 +8,7 @@ use checker::history::{History, Tuples};
 use checker::models::Model;
 use checker::verdict::Verdict;
 use serde_json::Value;
-
-use crate::shared_data::shared_data;
+use test_support::shared_data;
 
 /// One history, as its index describes it.
 struct Sample {

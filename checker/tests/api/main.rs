@@ -16,8 +16,6 @@ mod recordings;
 mod registers;
 mod released_names;
 mod settings;
-#[path = "../shared_data/mod.rs"]
-mod shared_data;
 mod transaction_certificates;
 mod transactions;
 mod violation_groups;

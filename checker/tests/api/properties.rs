@@ -1,29 +1,5 @@
-//! Checks of histories: of each a history that it accepts, those that it rejects with the culprit
-//! that it names, and those that prove nothing.
+//! Checks of whole files and runs. Those of single properties are tested in `history-checks`.
 
-mod availability;
-mod bank;
-mod bounded_staleness;
-mod by_definition;
 mod checked;
-mod counter_bounds;
-mod delivery;
-mod delivery_simulated;
-mod echo;
-mod eventual_counter;
 mod incidents;
-mod latency;
-mod lease;
-mod long_fork;
-mod monotonic_ids;
 mod progress;
-mod recordings;
-mod sessions;
-mod set_full;
-mod simulated;
-mod slow_host;
-mod state_digests;
-mod stream;
-mod support;
-mod total_queue;
-mod unique_ids;

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use checker::analysis::{self, AnalysisOptions, Limits};
 use checker::verdict::{Judgement, Verdict};
-
-use crate::shared_data::shared_data;
+use test_support::shared_data;
 
 /// Builds a history from lines of `process type f value [error]`. Values are JSON without blanks.
 /// Events are one millisecond apart.

@@ -3,9 +3,6 @@
 //! A process with several threads cannot enter a user namespace, so each test runs in a process of
 //! its own: as this user and, if that is root, as an ordinary user as well.
 
-#[path = "../../tests/installed/mod.rs"]
-mod installed;
-
 use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -15,11 +12,11 @@ use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use installed::installed;
 use lossyfs::{
     Access, AccessKind, Decision, DirectoryEntries, Faults, Follower, Loss, LossyDisk, TornWrite,
     mount, unmount,
 };
+use test_support::installed;
 
 /// Tells the test binary that it is the process of a test.
 const MARK: &str = "FAULTLINE_TEST_OF_DISKS";

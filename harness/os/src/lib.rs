@@ -7,9 +7,6 @@
 pub mod container;
 pub mod disk;
 pub mod host_noise;
-#[cfg(test)]
-#[path = "../../tests/installed/mod.rs"]
-mod installed;
 pub mod keeper;
 pub mod ledger;
 pub mod processes;

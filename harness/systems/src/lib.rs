@@ -5,9 +5,6 @@
 //! system with a system file. [`load`] reads a workload with the system that it names.
 
 mod client;
-#[cfg(test)]
-#[path = "../../tests/installed/mod.rs"]
-mod installed;
 mod launch;
 pub mod load;
 pub mod maelstrom;

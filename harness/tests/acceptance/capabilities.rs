@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use crate::support::{Place, can_lose_power, can_skew_clocks, check, has_namespaces, text};
+use test_support::{Place, can_lose_power, can_skew_clocks, check, has_namespaces, text};
 
 /// In its fifth line, a fault that needs more than every run does.
 const PAUSE: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 2, rate: 50/s }\n\
@@ -141,7 +141,7 @@ fn doctor_says_which_faults_are_limited_without_the_switch() {
     let is_limit = |line: &&str| line.contains(r#""limit": "#) && line.contains("system file");
     assert_eq!(json.lines().filter(is_limit).count(), 5, "{json}");
     assert!(json.contains(r#""custom systems""#), "a released value of `needed_by`: {json}");
-    let output = crate::support::unwrapped(&text(&place.output(&doctor)));
+    let output = test_support::unwrapped(&text(&place.output(&doctor)));
     for row in ["PARTLY partition", "DOES NOT connections", "works kill", "seccomp=unconfined"] {
         assert!(output.contains(row), "{row}: {output}");
     }

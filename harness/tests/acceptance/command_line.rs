@@ -1,7 +1,7 @@
 //! Commands that start nothing, and what `run` prints and writes beside its verdict.
 
-use crate::scheduler::{self, CPU};
-use crate::support::{Place, check, text};
+use test_support::scheduler::{self, CPU};
+use test_support::{Place, check, text};
 
 const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                         workload: { kind: register, keys: 1 }\nduration: 20s\nfaults: none\n";

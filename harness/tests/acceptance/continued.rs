@@ -1,11 +1,10 @@
 //! Continues the work that each release has stored. Nothing that failed may pass.
 
 use serde_json::Value;
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, has_namespaces, installed, text};
 
-use crate::installed::installed;
 use crate::old_formats::{RELEASES, copy_of};
-use crate::scheduler::concurrently;
-use crate::support::{Place, check, has_namespaces, text};
 
 const THIS_BINARY: &str = env!("CARGO_BIN_EXE_faultline");
 

@@ -1,10 +1,8 @@
 //! Disks that are damaged, slow, full or broken, and power that fails.
 
 use serde_json::Value;
-
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, can_lose_power, check, repository, text};
+use test_support::scheduler::concurrently;
+use test_support::{Place, can_lose_power, check, installed, repository, text};
 
 const RUN: [&str; 4] = ["run", "w.yaml", "--seed", "1"];
 

@@ -5,9 +5,8 @@
 
 use std::path::Path;
 
-use crate::installed::installed;
-use crate::scheduler::run_cluster;
-use crate::support::{PATH, Place, can_lose_power, has_namespaces, repository, text};
+use test_support::scheduler::run_cluster;
+use test_support::{PATH, Place, can_lose_power, has_namespaces, installed, repository, text};
 
 #[test]
 fn example_of_the_readme_fails_unless_redis_syncs_every_write() {

@@ -24,8 +24,7 @@ use std::process::{Command, Output, Stdio};
 use checker::analysis::{RunVerdict, Unknown};
 use checker::fingerprint::{fingerprints, first_fingerprint};
 use checker::verdict::Judgement;
-
-use crate::support::{Place, repository, text};
+use test_support::{Place, repository, text};
 
 const PROMPT: &str = "$ ";
 

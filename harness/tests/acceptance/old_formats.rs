@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
-
-use crate::support::{Place, check, has_namespaces, text};
+use test_support::{Place, check, has_namespaces, text};
 
 /// The released commits.
 pub(crate) const RELEASES: [&str; 7] =

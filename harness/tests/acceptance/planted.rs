@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 
 use node::bug::Bug;
-
-use crate::support::{Place, repository, text};
+use test_support::{Place, repository, text};
 
 fn known() -> BTreeSet<String> {
     Bug::ALL.iter().map(Bug::to_string).collect()

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::Stdio;
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 /// One operation after another: `process f argument result`, both as JSON.
 fn history(operations: &[(u64, &str, &str, &str)]) -> String {

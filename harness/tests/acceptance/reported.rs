@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use serde::Deserialize;
-
-use crate::support::{Place, check, text};
+use test_support::{Place, check, text};
 
 /// A line of `cases.jsonl`.
 #[derive(Deserialize)]

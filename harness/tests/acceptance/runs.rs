@@ -1,8 +1,8 @@
 //! Whole runs on real processes, as a user starts them.
 
-use crate::scheduler::{CPU, Permit};
-use crate::support::{Place, check, signal, text};
 use rustix::process::Signal;
+use test_support::scheduler::{CPU, Permit};
+use test_support::{Place, check, signal, text};
 
 /// Three nodes for three seconds, with these faults.
 fn workload(duration: &str, faults: &str) -> String {

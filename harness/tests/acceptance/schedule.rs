@@ -1,6 +1,6 @@
 //! What a fault schedule comes to with real processes: how often rules fire, and when.
 
-use crate::support::Place;
+use test_support::Place;
 
 /// Five nodes, with these faults.
 fn workload(duration: &str, faults: &str) -> String {

@@ -5,11 +5,10 @@ use std::process::Output;
 
 use rustix::process::Signal;
 use serde_json::Value;
+use test_support::scheduler::{CLUSTER, Permit};
+use test_support::{Place, check, expect, has_namespaces, installed, signal};
 
-use crate::installed::installed;
-use crate::scheduler::{CLUSTER, Permit};
 use crate::sequences::store;
-use crate::support::{Place, check, expect, has_namespaces, signal};
 
 /// Leaves the crashes and the crash points, so that a short search gets to them.
 fn with_few_faults(place: &Place, skipped: &str) {

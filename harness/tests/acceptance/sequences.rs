@@ -1,7 +1,6 @@
 //! Named targets, and faults at a file operation or a log line.
 
-use crate::installed::installed;
-use crate::support::{Place, check, unwrapped};
+use test_support::{Place, check, installed, unwrapped};
 
 /// A single server that keeps its counter in a file.
 const STORE: &str = r#"

@@ -3,10 +3,8 @@
 use std::process::{Child, Command};
 
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
-
-use crate::installed::installed;
-use crate::scheduler::{CPU, Permit};
-use crate::support::{Place, text};
+use test_support::scheduler::{CPU, Permit};
+use test_support::{Place, installed, text};
 
 /// Every deadline that the reference node can have.
 const WORKLOAD: &str = "system: { kind: raft, nodes: 5 }\n\

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::json;
+use test_support::skip_unless_required;
 
 #[test]
 fn report_page_works_in_a_browser() {
@@ -42,11 +43,7 @@ fn installed() -> Option<PathBuf> {
     if missing.is_empty() {
         return Some(modules);
     }
-    let missing = missing.join(", ");
-    assert!(std::env::var_os("FAULTLINE_REQUIRE_BROWSER").is_none(), "{missing} is missing");
-    // Test runners hide what a passing test prints, but not what it writes itself.
-    let notice = format!("skipped: report_page_works_in_a_browser needs {missing}\n");
-    let _ = std::io::Write::write_all(&mut std::io::stderr(), notice.as_bytes());
+    skip_unless_required("FAULTLINE_REQUIRE_BROWSER", &missing.join(", "));
     None
 }
 

@@ -1,6 +1,6 @@
 //! Bad input of every kind: one clear message, the documented exit code, no stack trace.
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 const GOOD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                     workload: { kind: register, keys: 1, mix: { read: 1, write: 1 } }\nduration: 1s\nfaults: none\n";

@@ -4,7 +4,7 @@
 use std::fs::File;
 use std::process::Stdio;
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 const GOOD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                     workload: { kind: register, keys: 1, mix: { read: 1, write: 1 } }\nduration: 1s\n\

@@ -1,7 +1,6 @@
 //! What a fault leaves behind, and a single look at the end would miss.
 
-use crate::installed::installed;
-use crate::support::{Place, check, has_namespaces};
+use test_support::{Place, check, has_namespaces, installed};
 
 const SYSTEM: &str = r#"
 node:

@@ -1,7 +1,6 @@
 //! Message brokers: runs against one that is correct, or has a bug.
 
-use crate::installed::installed;
-use crate::support::{Place, check, has_namespaces, repository};
+use test_support::{Place, check, has_namespaces, installed, repository};
 
 /// Runs a workload of the toy broker on a correct server under faults, and on one with a bug.
 fn run_workload(workload: &str, mistake: &str, words: &str) {

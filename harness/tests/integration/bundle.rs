@@ -4,8 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::installed::installed;
-use crate::support::{Place, check, text};
+use test_support::{Place, check, installed, text};
+
 use crate::systems::toy;
 
 const WORKLOAD: &str = "\

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use serde_json::Value;
-
-use crate::support::{Place, check, signal, text};
+use test_support::{Place, check, signal, text};
 
 /// A run of a second, which passes.
 const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\

@@ -1,7 +1,6 @@
 //! Clock skew, as programs see it.
 
-use crate::installed::installed;
-use crate::support::{Place, can_skew_clocks};
+use test_support::{Place, can_skew_clocks, installed};
 
 /// Correct counters. Each request waits a little, by deadlines on both clocks. It also notes the
 /// time of day that a short-lived child sees.

@@ -1,7 +1,6 @@
 //! The user's own tests as a workload.
 
-use crate::installed::installed;
-use crate::support::{Place, can_lose_power, check};
+use test_support::{Place, can_lose_power, check, installed};
 
 /// A node that only hosts commands.
 const SYSTEM: &str = "node: { program: sleep, arguments: ['999'] }\nready: { exec: ['true'] }\n\

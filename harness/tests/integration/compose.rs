@@ -3,9 +3,7 @@
 use std::process::Command;
 
 use serde_yaml::Value;
-
-use crate::installed::installed;
-use crate::support::{Place, check, text};
+use test_support::{Place, check, installed, text};
 
 const COMPOSE: &str = r#"
 name: shop

@@ -4,10 +4,10 @@
 use std::path::PathBuf;
 
 use serde_yaml::{Mapping, Value};
+use test_support::scheduler::run_cluster;
+use test_support::{text, unwrapped};
 
 use crate::engine::{Engine, script};
-use crate::scheduler::run_cluster;
-use crate::support::{text, unwrapped};
 
 const UNSEEN: &str = "db-3 served no client during the partition";
 

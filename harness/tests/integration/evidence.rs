@@ -1,8 +1,7 @@
 //! What a run must show to pass.
 
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, can_lose_power, expect, text, unwrapped};
+use test_support::scheduler::concurrently;
+use test_support::{Place, can_lose_power, expect, installed, text, unwrapped};
 
 const SYSTEM: &str = r#"
 node:

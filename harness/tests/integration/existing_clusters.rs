@@ -7,9 +7,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use rustix::process::Signal;
 use serde_json::json;
 use serde_yaml::Value;
-
-use crate::installed::installed;
-use crate::support::{Place, repository, signal, text, unwrapped};
+use test_support::{Place, installed, repository, signal, text, unwrapped};
 
 const SYSTEM: &str = r#"
 name: counters

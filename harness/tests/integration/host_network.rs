@@ -4,8 +4,8 @@ use std::net::TcpListener;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use rustix::process::Signal;
+use test_support::{Place, check, expect, repository, signal, text};
 
-use crate::support::{Place, check, expect, repository, signal, text};
 use crate::systems::{fixed, toy};
 
 const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];

@@ -1,9 +1,7 @@
 //! Exemptions that end, retries and warnings.
 
 use serde_json::{Value, json};
-
-use crate::installed::installed;
-use crate::support::{Place, check, text};
+use test_support::{Place, check, installed, text};
 
 const SYSTEM: &str = r#"
 node:

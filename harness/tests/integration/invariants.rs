@@ -1,8 +1,8 @@
 //! What nodes report of themselves: their status, their terms and their exceptions.
 
 use checker::fingerprint::fingerprints;
+use test_support::check;
 
-use crate::support::check;
 use crate::systems::toy;
 
 /// Each process logs two exceptions, and counts the requests for its status. A restarted one leads

@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-
-use crate::installed::installed;
-use crate::support::{Place, check};
+use test_support::{Place, check, installed};
 
 const SYSTEM: &str = r#"
 node: { program: python3, arguments: ["{{ here }}/primary.py", "{{ node.name }}"] }

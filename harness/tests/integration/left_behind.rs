@@ -6,8 +6,8 @@ use std::ffi::OsString;
 use std::time::{Duration, SystemTime};
 
 use rustix::process::Signal;
+use test_support::{Place, can_lose_power, can_skew_clocks, check, signal, text};
 
-use crate::support::{Place, can_lose_power, can_skew_clocks, check, signal, text};
 use crate::systems::toy;
 
 /// Faults one upon the other, of all kinds that outlive a harness that forgets them.

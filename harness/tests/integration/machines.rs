@@ -4,10 +4,8 @@ use std::path::Path;
 
 use faultline_os::processes::kernel;
 use rustix::process::Signal;
-
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, can_lose_power, signal, text};
+use test_support::scheduler::concurrently;
+use test_support::{Place, can_lose_power, installed, signal, text};
 
 /// Writes a system whose nodes run a shell script in their data directory, with the number of the
 /// start as `$1`, and a workload with these faults. `node` has more keys of the node.

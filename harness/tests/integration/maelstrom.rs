@@ -2,8 +2,7 @@
 
 mod parity;
 
-use crate::installed::installed;
-use crate::support::{Place, check};
+use test_support::{Place, check, installed};
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/maelstrom.py");
 

@@ -2,9 +2,8 @@
 
 use std::process::Command;
 
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, check, repository};
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, installed, repository};
 
 /// Runs a program for six seconds, which must pass, and with the argument that enables a bug.
 fn run_workload(program: &str, options: &str, mistake: &str, words: &str) {

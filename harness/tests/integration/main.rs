@@ -7,7 +7,6 @@ mod campaigns;
 mod clock_faults;
 mod commands;
 mod compose;
-#[path = "../engine/mod.rs"]
 mod engine;
 mod engines;
 mod evidence;
@@ -15,8 +14,6 @@ mod existing_clusters;
 mod host_network;
 mod images;
 mod incidents;
-#[path = "../installed/mod.rs"]
-mod installed;
 mod invariants;
 mod leaders;
 mod left_behind;
@@ -41,8 +38,6 @@ mod responses;
 mod restart_policy;
 mod rests;
 mod roles;
-#[path = "../scheduler/mod.rs"]
-mod scheduler;
 mod secret_arguments;
 mod secrets;
 mod serve;
@@ -52,8 +47,6 @@ mod simulation;
 mod starts;
 mod storage_faults;
 mod streams;
-#[path = "../support/mod.rs"]
-mod support;
 mod systems;
 mod tmp;
 mod up;

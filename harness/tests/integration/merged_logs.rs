@@ -1,9 +1,9 @@
 //! `faultline logs`, and the reports that quote it.
 
 use serde_json::Value;
+use test_support::{Place, check, text};
 
 use crate::incidents::server;
-use crate::support::{Place, check, text};
 
 const FULL_DISK: &str = "disk: { node: n1, on: write, error: ENOSPC }";
 const CAUSE: &str = "cannot append <b>now</b>";

@@ -1,6 +1,6 @@
 //! The network between nodes, as programs see it.
 
-use crate::support::{Place, can_lose_power};
+use test_support::{Place, can_lose_power};
 
 /// Runs `node.py` on two nodes, whose clients need nothing of them.
 fn run(place: &Place, program: &str, links: &str, fault: &str, code: i32, words: &[&str]) {

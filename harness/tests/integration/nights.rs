@@ -1,9 +1,7 @@
 //! Campaigns of a server whose build changes from night to night.
 
 use serde_json::Value;
-
-use crate::installed::installed;
-use crate::support::{Place, check, repository};
+use test_support::{Place, check, installed, repository};
 
 const EXIT: &str = "nodes-alive: … terminated unexpectedly with exit code 1";
 

@@ -1,7 +1,6 @@
 //! Objects that a file describes: runs against a server that is correct, or has a bug.
 
-use crate::installed::installed;
-use crate::support::{Place, check, repository};
+use test_support::{Place, check, installed, repository};
 
 /// Runs the workload of an object on a correct server under faults, and on one that lets two
 /// requests act on the same old state.

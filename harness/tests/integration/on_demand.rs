@@ -5,9 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::process::Stdio;
 
 use rustix::process::Signal;
-
-use crate::installed::installed;
-use crate::support::{Place, can_lose_power, check, signal, text};
+use test_support::{Place, can_lose_power, check, installed, signal, text};
 
 /// Each node appends to a file without a sync, and notes when that fails.
 const SYSTEM: &str = "node: { program: sh, working_directory: '{{ node.data }}', arguments: \

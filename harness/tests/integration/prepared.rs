@@ -1,6 +1,7 @@
 //! Runs that start from a prepared cluster.
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
+
 use crate::systems::toy;
 
 /// Notes in the file `log` what happens, and leaves files whose kind a copy must keep.

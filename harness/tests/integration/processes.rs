@@ -1,7 +1,7 @@
 //! What is done to processes, and that it is found out when it is not.
 
-use crate::scheduler::concurrently;
-use crate::support::{Place, can_skew_clocks, check, text};
+use test_support::scheduler::concurrently;
+use test_support::{Place, can_skew_clocks, check, text};
 
 /// Three nodes, with these faults.
 fn workload(system: &str, duration: &str, faults: &str) -> String {
@@ -147,7 +147,7 @@ fn nodes_are_upgraded_in_turn_and_one_is_downgraded() {
     assert_eq!(programs.len(), 3, "{programs:?}");
     let run_by = |name: &str| programs.iter().filter(|program| program.ends_with(name)).count();
     assert_eq!((run_by("/next"), run_by("/other")), (2, 1), "{programs:?}");
-    crate::support::signal(&child, rustix::process::Signal::INT);
+    test_support::signal(&child, rustix::process::Signal::INT);
     let run = child.wait_with_output().unwrap();
     assert_eq!(run.status.code(), Some(3), "interrupted: {}", text(&run));
     for fault in ["f1", "f2"] {

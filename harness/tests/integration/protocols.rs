@@ -1,10 +1,8 @@
 //! Messages between the nodes of etcd and Consul: faults target them, and rules of Raft check them.
 
 use serde_json::Value;
-
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, check};
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, installed};
 
 /// Runs three nodes of a built-in system, and expects that the fault had its effect and broke no
 /// guarantee. Returns the history.

@@ -1,8 +1,7 @@
 //! Recovery by an operator.
 
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, check, unwrapped};
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, installed, unwrapped};
 
 /// Counters with a primary, which is n3 at first and informs no other node of its additions. So any
 /// other node that is bootstrapped loses them. No node becomes the primary by itself.

@@ -1,8 +1,8 @@
 //! Situations that once got a wrong verdict: each workload of `workloads/regressions/` ends as its
 //! comment says.
 
-use crate::scheduler::concurrently;
-use crate::support::{Place, can_skew_clocks, check, repository};
+use test_support::scheduler::concurrently;
+use test_support::{Place, can_skew_clocks, check, repository};
 
 /// The exit code that the comment of a workload declares.
 fn promised(workload: &str) -> i32 {

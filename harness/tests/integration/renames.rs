@@ -1,8 +1,6 @@
 //! Servers that move or link files across the boundary of their data directory.
 
-use crate::installed::installed;
-use crate::scheduler;
-use crate::support::{Place, can_lose_power, can_skew_clocks, unwrapped};
+use test_support::{Place, can_lose_power, can_skew_clocks, installed, scheduler, unwrapped};
 
 /// A correct register, which executes `MOVE` for each write.
 const SERVER: &str = r#"

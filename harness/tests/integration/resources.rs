@@ -5,10 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output};
 
 use serde_json::Value;
-
-use crate::installed::{installed, skip_without};
-use crate::scheduler::{self, CLUSTER};
-use crate::support::{Place, check, expect, has_namespaces};
+use test_support::scheduler::{self, CLUSTER};
+use test_support::{Place, check, expect, has_namespaces, installed, skip_without};
 
 const SYSTEM: &str = "node: { program: sh, arguments: ['{{ here }}/server.sh', '{{ node.data }}'] }
 ready: { log: started }

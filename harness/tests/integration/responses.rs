@@ -1,10 +1,8 @@
 //! Lost responses, with real clients and servers.
 
 use rustix::process::Signal;
-
-use crate::installed::installed;
-use crate::scheduler::{CLUSTER, Permit};
-use crate::support::{Place, check, expect, has_namespaces, signal, unwrapped};
+use test_support::scheduler::{CLUSTER, Permit};
+use test_support::{Place, check, expect, has_namespaces, installed, signal, unwrapped};
 
 const SYSTEM: &str = "with: { client: naive }
 node: { program: python3, arguments: ['{{ here }}/own_commit.py', store] }

@@ -1,6 +1,6 @@
 //! Nodes that exit, and rely on a supervisor.
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 /// Runs a test that makes a node run `end`, and then calls `heal`. Each
 /// process runs `start` before it is ready, with its incarnation as `$0`.

@@ -1,7 +1,6 @@
 //! Steps with `rest`, in which clients send nothing.
 
-use crate::installed::installed;
-use crate::support::{Place, check, has_namespaces};
+use test_support::{Place, check, has_namespaces, installed};
 
 const SYSTEM: &str = r#"
 node:

@@ -1,9 +1,7 @@
 //! System files with roles: etcd behind its own TCP proxy.
 
 use serde_json::{Value, json};
-
-use crate::installed::installed;
-use crate::support::{Place, check, unwrapped};
+use test_support::{Place, check, installed, unwrapped};
 
 /// The proxies come first, and do not start unless a member already listens.
 const SYSTEM: &str = r#"

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
+use test_support::scheduler::{self, CLUSTER};
+use test_support::{Place, check, expect, text};
+
 use crate::bundle::{path_with_faultline, unpacked};
-use crate::scheduler::{self, CLUSTER};
 use crate::secrets::{assert_absent, contents};
-use crate::support::{Place, check, expect, text};
 
 /// YAML, JSON, shells, URLs and HTML each escape some of it.
 const SECRET: &str = r#"CANARY'a"b <ü>&\c%"#;

@@ -6,10 +6,10 @@ use std::process::{Command, Output};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use flate2::read::{DeflateDecoder, GzDecoder};
+use test_support::scheduler::{self, CLUSTER};
+use test_support::{Place, check, expect};
 
 use crate::bundle::{path_with_faultline, reproduce, unpacked};
-use crate::scheduler::{self, CLUSTER};
-use crate::support::{Place, check, expect};
 
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 1 }\n\
     clients: { count: 1, rate: 5/s }\nworkload: { kind: echo, keys: 1 }\nduration: 1s\n";

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::os::unix::fs::symlink;
 use std::process::{Child, Stdio};
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                         workload: { kind: register, keys: 1 }\nduration: 20s\nfaults: none\n";

@@ -1,6 +1,7 @@
 //! The steps of `setup`, and swarm workloads for systems without a leader.
 
-use crate::support::{Place, check, repository, unwrapped};
+use test_support::{Place, check, repository, unwrapped};
+
 use crate::systems::toy;
 
 /// The toy server that loses nothing, with more keys in its system file.

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::support::{Place, check, text};
+use test_support::{Place, check, text};
 
 /// A workload that is much larger than the bug `ack-before-commit` needs.
 const LARGE: &str = "\

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{Place, check, repository, text, unwrapped};
+use test_support::{Place, check, repository, text, unwrapped};
 
 /// Skips the report of a run that passes, and its mutation testing: half of the time of a seed.
 const NO_REPORT: &str = "--report-failures-only";

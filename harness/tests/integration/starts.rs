@@ -1,7 +1,8 @@
 //! Nodes that take long to start, or are never ready.
 
-use crate::scheduler::concurrently;
-use crate::support::{Place, check, text, unwrapped};
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, text, unwrapped};
+
 use crate::systems::toy;
 
 /// Clients of two toy servers.

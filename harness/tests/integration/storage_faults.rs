@@ -2,9 +2,7 @@
 
 use std::process::{Command, Output};
 
-use crate::installed::installed;
-use crate::scheduler;
-use crate::support::{PATH, Place, can_lose_power, repository, text};
+use test_support::{PATH, Place, can_lose_power, installed, repository, scheduler, text};
 
 const LOSE: &str = "disk: { node: n1, files: '*.failing', on: fsync, error: EIO, lose: true }, ";
 const POWER_LOSS: &str = "{ for: 10ms, all_of: [power_loss: { node: n1 }] }";

@@ -1,7 +1,6 @@
 //! Streams with transactions, consumer groups and several sends in flight.
 
-use crate::installed::installed;
-use crate::support::{Place, check, has_namespaces};
+use test_support::{Place, check, has_namespaces, installed};
 
 /// The nodes only say that they lead: n1 leads k0, and n2 leads k1.
 const SYSTEM: &str = r#"

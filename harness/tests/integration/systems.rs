@@ -1,7 +1,6 @@
 //! Systems that a system file describes: verdicts, refusals, and what is left behind.
 
-use crate::installed::installed;
-use crate::support::{Place, check, repository, text, unwrapped};
+use test_support::{Place, check, installed, repository, text, unwrapped};
 
 /// Clients of a toy server, without faults.
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 3 }\n\

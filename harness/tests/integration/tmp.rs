@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::support::Place;
+use test_support::Place;
 
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 1 }\n\
     clients: { count: 1, rate: 5/s }\nworkload: { kind: echo, keys: 1 }\nduration: 1s\n";

@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use rustix::net::sockopt::set_tcp_user_timeout;
 use serde_json::Value;
-
-use crate::installed::installed;
-use crate::support::{Place, check, expect, has_namespaces};
+use test_support::{Place, check, expect, has_namespaces, installed};
 
 /// Responds to each byte with the number of `+` that it has received.
 const SERVER: &str = "import socketserver

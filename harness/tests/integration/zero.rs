@@ -1,6 +1,6 @@
 //! A register that returns no value after a write of 0.
 
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 1 }\nfaults: none\nduration: 2s\n\
     clients: { count: 1, rate: 20/s, timeout: 10s }\n\

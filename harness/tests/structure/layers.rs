@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use crate::{crates, files};
+use crate::{TEST_MODULES, crates, files, is_test_code};
 
 /// The module whose `mod.rs` lists its layers, from the top down.
 const READ: &str = "crate/history/read";
@@ -144,7 +144,7 @@ impl Readers {
             let name = Path::new("crate").join(file.strip_prefix(source).unwrap());
             let module: PathBuf =
                 name.with_extension("").iter().filter(|it| *it != "mod").collect();
-            let is_test = module.iter().any(|name| name == "tests" || name == "oracle");
+            let is_test = is_test_code(&module);
             if !is_test && module != Path::new(READ) {
                 let named = paths(&code(&text(&file)));
                 let used = named.iter().filter_map(|path| absolute(path, &module)).collect();
@@ -223,7 +223,7 @@ fn graph(source: &Path) -> Graph {
             continue;
         }
         let used = graph.entry(path[0].into()).or_default();
-        if !path.iter().any(|name| ["tests", "oracle"].contains(name)) {
+        if !path.iter().any(|name| TEST_MODULES.contains(name)) {
             let code = code(&std::fs::read_to_string(&file).unwrap());
             for root in ["crate::".into(), "super::".repeat(path.len())] {
                 used.extend(code.split(&root).skip(1).flat_map(first_names));

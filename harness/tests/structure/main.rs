@@ -15,6 +15,13 @@ use std::path::{Path, PathBuf};
 const KERNEL_CRATES: [&str; 4] = ["lossyfs", "netns", "seccomp", "vdso"];
 /// The packages outside the workspace.
 const OUTSIDE: [&str; 3] = ["checker/bench", "checker/fuzz", "node/fuzz"];
+/// The names of the modules that only tests use.
+const TEST_MODULES: [&str; 3] = ["tests", "oracle", "integration"];
+
+/// Whether a file or module is in one of [`TEST_MODULES`].
+fn is_test_code(path: &Path) -> bool {
+    path.with_extension("").iter().any(|part| TEST_MODULES.iter().any(|name| part == *name))
+}
 
 /// The directories of the crates whose sources must obey the rules.
 fn crates() -> Vec<PathBuf> {

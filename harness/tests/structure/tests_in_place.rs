@@ -1,13 +1,11 @@
-//! Tests are where one looks for them (`CONTRIBUTING.md`, "Where a test stands").
+//! Tests are where one looks for them (`harness/tests/README.md`).
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
 
-use crate::{crates, files, workspace};
+use crate::{TEST_MODULES, crates, files, workspace};
 
 /// The most lines of tests in a source file.
 const OWN_LINES_MAX: usize = 200;
-/// The directory whose entries the table of `docs/ARCHITECTURE.md` names.
-const LISTED: &str = "harness/tests";
 
 #[test]
 fn tests_end_their_source_file_or_have_one_of_their_own() {
@@ -22,8 +20,10 @@ fn tests_end_their_source_file_or_have_one_of_their_own() {
 fn problem(text: &str) -> Option<String> {
     text.split("\n#[cfg(test)]\n").skip(1).find_map(|rest| {
         let (_, module) = rest.lines().next()?.split_once("mod ")?;
-        if !module.starts_with("tests") && !module.starts_with("oracle") {
-            return Some(format!("only tests use `{module}`: call it `tests` or `oracle`"));
+        if !TEST_MODULES.iter().any(|name| module.starts_with(name)) {
+            return Some(format!(
+                "only tests use `{module}`: call it `tests`, `oracle` or `integration`"
+            ));
         }
         let (own, after) = rest.split_once("\n}\n").filter(|_| module.ends_with('{'))?;
         match own.lines().count() {
@@ -50,27 +50,11 @@ fn misplaced_tests_are_found() {
 }
 
 #[test]
-fn table_of_tests_is_true_and_complete() {
-    let document = std::fs::read_to_string(workspace().join("docs/ARCHITECTURE.md")).unwrap();
-    let (_, section) = document.split_once("\n## Tests\n").expect("the section is there");
-    let rows = section.lines().filter(|line| line.starts_with('|'));
-    let places: Vec<_> = rows.flat_map(|row| row.split('`').skip(1).step_by(2)).collect();
-    let is_listed = |entry: &PathBuf| {
-        let name = entry.with_extension("");
-        places.iter().any(|place| Path::new(place).with_extension("").starts_with(&name))
-    };
-    let unlisted: Vec<_> = entries(LISTED).into_iter().filter(|entry| !is_listed(entry)).collect();
-    let gone = |place: &&&str| place.contains('/') && !workspace().join(place).exists();
-    let gone: Vec<_> = places.iter().filter(gone).collect();
-    assert!(
-        unlisted.is_empty() && gone.is_empty(),
-        "the table of tests in docs/ARCHITECTURE.md lacks {unlisted:?}, and {gone:?} do not exist"
-    );
-}
-
-/// What a directory has beside its `main.rs`, as paths from the top of the workspace.
-fn entries(directory: &str) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(workspace().join(directory)).unwrap();
-    let names = entries.map(|entry| entry.unwrap().file_name()).filter(|name| name != "main.rs");
-    names.map(|name| Path::new(directory).join(name)).collect()
+fn readme_of_the_tests_lists_their_directories() {
+    let directory = workspace().join("harness/tests");
+    let readme = std::fs::read_to_string(directory.join("README.md")).unwrap();
+    let rows = readme.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("/` |"));
+    let listed: BTreeSet<_> = rows.map(|(name, _)| directory.join(name)).collect();
+    let entries = std::fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path());
+    assert_eq!(listed, entries.filter(|path| path.is_dir()).collect());
 }

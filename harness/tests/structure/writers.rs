@@ -97,7 +97,7 @@ fn unmasked_writers() -> BTreeSet<String> {
     let mut writers = BTreeSet::new();
     for file in crates().iter().flat_map(|it| files(&it.join("src"), &["rs"])) {
         let Ok(path) = file.strip_prefix(workspace().join("harness")) else { continue };
-        let is_test = path.with_extension("").iter().any(|it| it == "tests" || it == "oracle");
+        let is_test = crate::is_test_code(path);
         let text = std::fs::read_to_string(&file).unwrap();
         let text = text.replace("().is_terminal()", "").replace("LineFile::", "");
         let mut code = text.lines().take_while(|line| !line.ends_with("mod tests {"));

@@ -2,9 +2,6 @@
 
 #![cfg(target_arch = "x86_64")]
 
-#[path = "../../tests/installed/mod.rs"]
-mod installed;
-
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
@@ -26,7 +23,7 @@ struct Program {
 impl Program {
     /// Builds and starts the program, statically linked. None if that is not possible here.
     fn start() -> Option<Self> {
-        if !installed::installed("libc.a") {
+        if !test_support::installed("libc.a") {
             return None;
         }
         let directory = tempfile::tempdir().unwrap();

@@ -2,14 +2,11 @@
 
 #![cfg(target_arch = "x86_64")]
 
-#[path = "../../tests/installed/mod.rs"]
-mod installed;
-
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use installed::installed;
+use test_support::installed;
 use vdso::{Clock, Measured, ProcessClocks, Shift};
 
 const S: i64 = 1_000_000_000;

@@ -7,9 +7,9 @@ use checker::transactions::{
     Anomaly, Assumptions, Consistency, Findings, FoundAnomaly, Order, RuledOut, Shape,
 };
 use serde_json::Value;
+use test_support::shared_data;
 
 use super::support::{findings_assuming, of_events};
-use crate::shared_data::shared_data;
 
 /// Where we differ, and why.
 const EXCEPTIONS: &[(u64, &str)] = &[

@@ -2,12 +2,9 @@
 
 mod cache;
 pub(crate) mod images;
-#[path = "../../../tests/installed/mod.rs"]
-mod installed;
+mod integration;
 mod local;
 mod mock_registry;
-mod real_registry;
-mod real_tools;
 mod server;
 mod user;
 

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use lossyfs::{Access, AccessKind, Decision, DirectoryEntries, Faults};
 use rustix::io::Errno;
+use test_support::installed;
 
 use crate::difference::describe;
-use crate::installed::installed;
 use crate::machines::{Ext4, Outcome, run_model};
 use crate::{ATTEMPTS, operations};
 

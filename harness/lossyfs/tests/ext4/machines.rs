@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 
 use lossyfs::{DirectoryEntries, LossyDisk};
+use test_support::{installed, skip_without};
 
 use crate::faults::Markers;
-use crate::installed::{installed, skip_without};
 
 /// The content of every file by its path. A directory is an empty file.
 pub(crate) type Tree = BTreeMap<PathBuf, Vec<u8>>;

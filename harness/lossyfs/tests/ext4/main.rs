@@ -5,8 +5,6 @@
 
 mod difference;
 mod faults;
-#[path = "../../../tests/installed/mod.rs"]
-mod installed;
 mod machines;
 
 use std::collections::BTreeMap;

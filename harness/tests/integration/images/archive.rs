@@ -5,8 +5,7 @@ use std::process::Command;
 
 use faultline_os::processes::sha256;
 use serde_json::{Value, json};
-
-use crate::support::{Place, text};
+use test_support::{Place, text};
 
 /// Copies the programs in `$@` with their libraries, and adds the user `db`.
 const BASE: &str = r#"

@@ -4,10 +4,9 @@ mod archive;
 mod storage;
 
 use serde_json::json;
+use test_support::{Place, can_lose_power, can_skew_clocks, check, installed, repository};
 
 use self::archive::build;
-use crate::installed::installed;
-use crate::support::{Place, can_lose_power, can_skew_clocks, check, repository};
 
 /// One node, and clients that need nothing of it.
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 1 }\n\

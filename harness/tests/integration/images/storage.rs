@@ -1,10 +1,9 @@
 //! `tmpfs`, `/etc/hosts` and shared volumes, from a Compose file to a run.
 
 use serde_json::json;
+use test_support::{Place, can_lose_power, check, installed};
 
 use super::archive::build;
-use crate::installed::installed;
-use crate::support::{Place, can_lose_power, check};
 
 /// `db` counts its starts in its volume. It is ready when `reader`, which never restarts, has
 /// copied the current count to a volume of both.

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-
-use crate::installed::installed;
-use crate::scheduler::concurrently;
-use crate::support::{Place, check, text};
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, installed, text};
 
 const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/maelstrom/.");
 const PASS: &str = "PASS  every check holds";

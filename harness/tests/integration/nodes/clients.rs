@@ -2,9 +2,9 @@
 
 use node::client::{Request, Response};
 use node::kv::{Command, Proposal};
+use test_support::Place;
 
 use super::Cluster;
-use crate::support::Place;
 
 /// Who leads, as the others see it.
 fn leader(cluster: &Cluster) -> u32 {

@@ -2,9 +2,9 @@
 
 use node::client::{Request, Response};
 use node::kv::{Answer, Command, Proposal};
+use test_support::text;
 
 use super::Cluster;
-use crate::support::text;
 
 fn write(key: &str, value: i64) -> Command {
     Command::Write { key: key.into(), value }

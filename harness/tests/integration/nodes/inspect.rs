@@ -4,8 +4,7 @@ use std::path::PathBuf;
 
 use node::raft::{Entry, HardState, LogIndex, LogWrite, NodeId, Payload, Term};
 use node::storage::Storage;
-
-use crate::support::{Place, check};
+use test_support::{Place, check};
 
 /// A data directory of n1 with three entries and a snapshot of the second, still open.
 fn data_directory(place: &Place) -> (Storage, PathBuf) {

@@ -18,9 +18,8 @@ use node::client::{CallError, Client, Request, Response, Status};
 use node::kv::{Command as Change, Outcome, Proposal};
 use node::raft::NodeId;
 use rustix::process::{Pid, Resource, Rlimit, Signal};
-
-use crate::scheduler::{CLUSTER, Permit};
-use crate::support::{Place, signal};
+use test_support::scheduler::{CLUSTER, Permit};
+use test_support::{Place, signal};
 
 /// A node, killed when the test is over.
 struct Node(Child);

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use faultline_spec::workload::{Disk, FileOperation};
 use rustix::process::{Pid, Signal};
+use test_support::installed;
 use vdso::{Clock, ProcessClocks};
 
 use super::{Counts, FileCalls, groups, hand_over, supervisor};
-use crate::installed::installed;
 use crate::processes::kernel;
 
 /// A program without any library: it opens, writes, syncs and renames, and prints the results.

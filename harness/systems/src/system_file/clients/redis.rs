@@ -1,6 +1,8 @@
 //! Operations on Redis, and on systems that speak its protocol.
 
 #[cfg(test)]
+mod integration;
+#[cfg(test)]
 mod tests;
 
 mod redirects;

@@ -1,13 +1,10 @@
 //! Performs operations on small servers and adapters that misbehave, and compares the outcomes.
 
 mod adapters;
-mod built_in;
 mod framing;
 mod https;
-pub(super) mod real_server;
+pub(super) mod integration;
 mod revisions;
-mod services;
-pub(super) mod sql;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};

@@ -6,10 +6,10 @@
 
 mod connection;
 mod dialect;
+#[cfg(test)]
+mod integration;
 mod login;
 mod schema;
-#[cfg(test)]
-mod tests;
 
 use std::sync::Arc;
 

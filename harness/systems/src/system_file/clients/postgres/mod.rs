@@ -6,9 +6,9 @@
 
 mod connection;
 mod dialect;
-mod login;
 #[cfg(test)]
-mod tests;
+mod integration;
+mod login;
 
 use async_trait::async_trait;
 use checker::history::EventType;

@@ -6,10 +6,9 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use test_support::{installed, own_address};
 
-use super::built_in::own_address;
 use super::*;
-use crate::installed::installed;
 
 /// Starts a server, and returns a client of it. `responses` returns what the nodes of the cluster
 /// send when they are asked for a message.

@@ -5,9 +5,9 @@ use checker::history::History;
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::Verdict;
+use test_support::shared_data;
 
 use super::support::metric;
-use crate::shared_data::shared_data;
 
 #[test]
 fn histories_of_redis_get_their_known_verdicts() {

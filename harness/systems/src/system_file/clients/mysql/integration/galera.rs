@@ -1,8 +1,9 @@
 //! Errors of a real Galera cluster of two nodes.
 
-use super::super::super::tests::real_server::free_port;
+use test_support::skip_without;
+
+use super::super::super::tests::integration::real_server::free_port;
 use super::*;
-use crate::installed::skip_without;
 
 const PROVIDER: &str = "/usr/lib/galera/libgalera_smm.so";
 

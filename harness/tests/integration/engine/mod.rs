@@ -4,8 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
-use crate::installed::{installed, skip_without};
-use crate::support::{Place, repository, text};
+use test_support::{Place, installed, repository, skip_without, text};
 
 /// Ends with its containers and images when it is dropped, or when the test is killed.
 pub(crate) struct Engine {
@@ -61,5 +60,5 @@ impl Drop for Engine {
 
 /// The path of a script beside this file.
 pub(crate) fn script(name: &str) -> String {
-    repository(&format!("harness/tests/engine/{name}"))
+    repository(&format!("harness/tests/integration/engine/{name}"))
 }

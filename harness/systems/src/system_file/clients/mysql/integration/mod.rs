@@ -10,8 +10,8 @@ use faultline_spec::plan::{Action, Micro};
 use serde_json::{Value, json};
 
 use super::super::sql::Dialect;
-use super::super::tests::real_server::{Certificate, RealServer};
-use super::super::tests::sql::expect_every_operation;
+use super::super::tests::integration::real_server::{Certificate, RealServer};
+use super::super::tests::integration::sql::expect_every_operation;
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
 

@@ -5,12 +5,11 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use crate::installed::skip_without;
 use crate::scheduler::{self, CLUSTER, CPU};
 
 /// The `PATH`, with the real Python first. The shims of version managers such as pyenv take more
 /// CPU than the small servers that they start, and delay them by seconds on a busy host.
-pub(crate) static PATH: LazyLock<String> = LazyLock::new(|| {
+pub static PATH: LazyLock<String> = LazyLock::new(|| {
     let path = std::env::var("PATH").unwrap();
     let script = "import os, sys; print(os.path.dirname(sys.executable), end='')";
     let real = Command::new("python3").args(["-c", script]).output();
@@ -22,49 +21,54 @@ pub(crate) static PATH: LazyLock<String> = LazyLock::new(|| {
     }
 });
 
-/// The hash of the binary as `sha256sum` prints it, so that runs need not compute it.
-static SHA256SUM: LazyLock<String> = LazyLock::new(|| {
-    let binary = env!("CARGO_BIN_EXE_faultline");
-    let hash = faultline_os::processes::fingerprint(Path::new(binary)).unwrap();
-    format!("{hash}  {binary}")
+/// The binary under test.
+static BINARY: LazyLock<String> = LazyLock::new(|| {
+    std::env::var("CARGO_BIN_EXE_faultline").expect("Cargo names the binary when it runs a test")
 });
 
-/// A directory of its own for each test, with everything that the test starts.
-pub(crate) struct Place {
+/// The hash of the binary as `sha256sum` prints it, so that runs need not compute it.
+static SHA256SUM: LazyLock<String> = LazyLock::new(|| {
+    let output = Command::new("sha256sum").arg(&*BINARY).output().unwrap();
+    text(&output).trim_end().to_string()
+});
+
+/// A directory of its own for each test, with everything that the test starts. It is kept if
+/// the test fails, because a run of real processes cannot be repeated.
+pub struct Place {
     dir: tempfile::TempDir,
 }
 
 impl Place {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Self { dir: tempfile::tempdir().unwrap() }
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         self.dir.path()
     }
 
     /// Writes a file and returns its path.
-    pub(crate) fn file(&self, name: &str, text: &str) -> PathBuf {
+    pub fn file(&self, name: &str, text: &str) -> PathBuf {
         let path = self.path().join(name);
         std::fs::write(&path, text).unwrap();
         path
     }
 
     /// An executable script.
-    pub(crate) fn script(&self, name: &str, text: &str) -> PathBuf {
+    pub fn script(&self, name: &str, text: &str) -> PathBuf {
         use std::os::unix::fs::PermissionsExt;
         let path = self.file(name, text);
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
         path
     }
 
-    pub(crate) fn read(&self, name: &str) -> String {
+    pub fn read(&self, name: &str) -> String {
         std::fs::read_to_string(self.path().join(name)).unwrap()
     }
 
     /// `faultline <arguments>` in this directory, with the programs of its `bin` on the PATH.
-    pub(crate) fn faultline(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_faultline"));
+    pub fn faultline(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new(&*BINARY);
         command.args(arguments).current_dir(self.path()).stdin(Stdio::null());
         command.env("FAULTLINE_SHA256SUM", &*SHA256SUM);
         command.env("XDG_STATE_HOME", self.path().join("state"));
@@ -75,17 +79,17 @@ impl Place {
     }
 
     /// Runs it to its end, as soon as the CPUs have room for it.
-    pub(crate) fn output(&self, arguments: &[&str]) -> Output {
+    pub fn output(&self, arguments: &[&str]) -> Output {
         self.output_expecting(arguments, |_| false)
     }
 
     /// The same for a run whose verdict may well be unknown.
-    pub(crate) fn output_or_unknown(&self, arguments: &[&str]) -> Output {
+    pub fn output_or_unknown(&self, arguments: &[&str]) -> Output {
         self.output_expecting(arguments, |output| !text(output).contains("the host was too slow"))
     }
 
     /// The same. A run that ends as expected is not repeated, however slow the host was.
-    pub(crate) fn output_expecting(
+    pub fn output_expecting(
         &self,
         arguments: &[&str],
         is_expected: impl Fn(&Output) -> bool,
@@ -107,13 +111,13 @@ impl Place {
 
     /// Runs a workload as `w.yaml` with seed 1, and expects what [`check`] does.
     #[track_caller]
-    pub(crate) fn run(&self, workload: &str, code: i32, words: &[&str]) -> String {
+    pub fn run(&self, workload: &str, code: i32, words: &[&str]) -> String {
         self.file("w.yaml", workload);
         check(self, &["run", "w.yaml", "--seed", "1"], code, words)
     }
 
     /// Simulates a workload with the bug `ack-before-commit` until a seed shows a violation.
-    pub(crate) fn simulate_violation(&self, name: &str, workload: &str) {
+    pub fn simulate_violation(&self, name: &str, workload: &str) {
         self.file(name, workload);
         let simulate = ["simulate", name, "--plant", "ack-before-commit", "--seed"];
         let output = |seed: u32| self.output(&[&simulate[..], &[&seed.to_string()]].concat());
@@ -122,13 +126,13 @@ impl Place {
     }
 
     /// Starts it silently.
-    pub(crate) fn start(&self, arguments: &[&str]) -> Child {
+    pub fn start(&self, arguments: &[&str]) -> Child {
         let mut command = self.faultline(arguments);
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
     }
 
     /// Starts it and waits until the history of its run has a line with `text`.
-    pub(crate) fn start_until(&self, arguments: &[&str], text: &str) -> Child {
+    pub fn start_until(&self, arguments: &[&str], text: &str) -> Child {
         let mut command = self.faultline(arguments);
         let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         self.wait_until(&format!("the history says {text}"), || self.history().contains(text));
@@ -136,17 +140,17 @@ impl Place {
     }
 
     /// The history of the latest run so far.
-    pub(crate) fn history(&self) -> String {
+    pub fn history(&self) -> String {
         std::fs::read_to_string(self.path().join("runs/latest/history.jsonl")).unwrap_or_default()
     }
 
     /// A file of the latest run, as JSON.
-    pub(crate) fn json(&self, name: &str) -> serde_json::Value {
+    pub fn json(&self, name: &str) -> serde_json::Value {
         serde_json::from_str(&self.read(&format!("runs/latest/{name}"))).unwrap()
     }
 
     /// The value of the line of the history with which a fault ended.
-    pub(crate) fn end_of(&self, fault: &str) -> serde_json::Value {
+    pub fn end_of(&self, fault: &str) -> serde_json::Value {
         let history = self.history();
         let mark = format!(r#""fault":"{fault}","stage":"end""#);
         let line = history.lines().find(|line| line.contains(&mark));
@@ -156,7 +160,7 @@ impl Place {
 
     /// The processes that were started in this directory and still are: every node names its
     /// directory on its command line.
-    pub(crate) fn processes(&self) -> Vec<String> {
+    pub fn processes(&self) -> Vec<String> {
         let mark = self.path().display().to_string();
         let mut found = Vec::new();
         for entry in std::fs::read_dir("/proc").unwrap().flatten() {
@@ -172,7 +176,7 @@ impl Place {
     }
 
     /// The programs that the nodes of this directory run, as the kernel says.
-    pub(crate) fn programs(&self) -> Vec<String> {
+    pub fn programs(&self) -> Vec<String> {
         let pids = self.processes();
         let pids = pids.iter().filter_map(|process| process.split(':').next());
         let exe = |pid: &str| std::fs::read_link(format!("/proc/{pid}/exe")).ok();
@@ -180,12 +184,12 @@ impl Place {
     }
 
     /// Nothing is left, or nothing will be in a moment: the kernel kills asynchronously.
-    pub(crate) fn assert_no_processes(&self) {
+    pub fn assert_no_processes(&self) {
         self.wait_until("no process is left", || self.processes().is_empty());
     }
 
     /// Waits for something that must happen; the limit only ends a test that hangs.
-    pub(crate) fn wait_until(&self, what: &str, holds: impl Fn() -> bool) {
+    pub fn wait_until(&self, what: &str, holds: impl Fn() -> bool) {
         let begin = Instant::now();
         while !holds() {
             assert!(
@@ -198,10 +202,25 @@ impl Place {
     }
 }
 
+impl Default for Place {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.dir.disable_cleanup(true);
+            eprintln!("the files of this test are kept in {}", self.path().display());
+        }
+    }
+}
+
 /// Runs `faultline` and expects this code and these words, no stack trace, and no process left
 /// behind. Returns the output.
 #[track_caller]
-pub(crate) fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]) -> String {
+pub fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]) -> String {
     let output = place.output_expecting(arguments, |output| {
         output.status.code() == Some(code) && words.iter().all(|word| text(output).contains(word))
     });
@@ -211,7 +230,7 @@ pub(crate) fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]
 
 /// The same for a command that has run.
 #[track_caller]
-pub(crate) fn expect(place: &Place, output: &Output, code: i32, words: &[&str]) -> String {
+pub fn expect(place: &Place, output: &Output, code: i32, words: &[&str]) -> String {
     let text = text(output);
     // The verdict comes last, because a CI server may keep only the end of its log.
     let [progress, report] = [&output.stderr, &output.stdout].map(|it| String::from_utf8_lossy(it));
@@ -225,55 +244,24 @@ pub(crate) fn expect(place: &Place, output: &Output, code: i32, words: &[&str]) 
 }
 
 /// The absolute path of a file of the repository.
-pub(crate) fn repository(path: &str) -> String {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(path).display().to_string()
+pub fn repository(path: &str) -> String {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
+    root.join(path).display().to_string()
 }
 
 /// Joins all lines, because tables wrap long sentences.
-pub(crate) fn unwrapped(text: &str) -> String {
+pub fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// Both outputs as text.
-pub(crate) fn text(output: &Output) -> String {
+pub fn text(output: &Output) -> String {
     let parts = [&output.stdout, &output.stderr];
     parts.map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
 }
 
 /// Sends a signal to a process that the test started.
-pub(crate) fn signal(child: &Child, signal: rustix::process::Signal) {
+pub fn signal(child: &Child, signal: rustix::process::Signal) {
     let pid = rustix::process::Pid::from_raw(child.id() as i32).unwrap();
     rustix::process::kill_process(pid, signal).unwrap();
-}
-
-/// Whether this user may mount the disks of `power_loss`. If not, the test is skipped.
-pub(crate) fn can_lose_power() -> bool {
-    let works = std::fs::File::options().read(true).write(true).open("/dev/fuse").is_ok();
-    if !works {
-        skip_without("/dev/fuse");
-    }
-    works && has_namespaces()
-}
-
-/// Whether this user may create network namespaces, which Docker and Ubuntu 24.04 forbid by
-/// default. If not, the test is skipped. `doctor` is not asked, because its bugs would skip tests.
-pub(crate) fn has_namespaces() -> bool {
-    let is_refused = |flags| {
-        let output = Command::new("unshare").args([flags, "true"]).output();
-        output.is_ok_and(|output| !output.status.success())
-    };
-    let works = !is_refused("-n") || !is_refused("-rn");
-    if !works {
-        skip_without("user namespaces");
-    }
-    works
-}
-
-/// Whether this architecture has the fault `clock`. If not, the test is skipped.
-pub(crate) fn can_skew_clocks() -> bool {
-    let works = cfg!(target_arch = "x86_64");
-    if !works {
-        skip_without("x86-64, for `clock`");
-    }
-    works
 }

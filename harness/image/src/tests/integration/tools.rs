@@ -1,8 +1,9 @@
 //! Images that umoci, GNU tar and skopeo have written.
 
-use super::images::listing;
-use super::installed::installed;
-use super::user::{User, tool};
+use test_support::installed;
+
+use crate::tests::images::listing;
+use crate::tests::user::{User, tool};
 
 /// Builds `layout:2` in three layers, and unpacks it into `expected`.
 const BUILD: &str = r#"

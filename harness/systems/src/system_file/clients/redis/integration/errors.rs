@@ -1,8 +1,5 @@
 //! Limits, restarts and failovers of real Redis servers.
 
-use faultline_spec::plan::Operation;
-
-use super::super::{Reply, classify};
 use super::*;
 
 /// Sends a command without waiting for its end.
@@ -94,28 +91,4 @@ async fn master_that_is_demoted_during_wait_leaves_the_write_open() {
         operate(server.port, &format!("REPLICAOF 127.0.0.1 {}", successor.port));
     });
     check(&outcome, Info, "UNBLOCKED");
-}
-
-#[test]
-fn reply_of_another_type_is_no_success() {
-    let queued = || Reply::SimpleString("QUEUED".into());
-    for (action, reply) in [
-        (Action::Write(1), Reply::Nil),
-        (Action::Write(1), queued()),
-        (Action::Cas { old: None, new: 1 }, Reply::Nil),
-        (Action::Insert { element: 1, reports_change: false }, queued()),
-        (Action::Enqueue(1), Reply::Nil),
-        (Action::Publish(1), Reply::Nil),
-        (Action::ReadAccounts(2), queued()),
-        (Action::Poll { from: json!(0) }, queued()),
-    ] {
-        check(&classify(&Operation::on("k", action), reply), Info, "an unexpected reply");
-    }
-}
-
-#[test]
-fn script_may_run_out_of_memory_between_two_writes() {
-    let transfer = Operation::on("k", Action::Transfer { from: 0, to: 1, amount: 3 });
-    check(&classify(&transfer, Reply::Error("OOM no memory".into())), Info, "OOM");
-    check(&classify(&transfer, Reply::Error("READONLY replica".into())), Fail, "READONLY");
 }

@@ -8,13 +8,13 @@ use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use oci_spec::image::Arch;
 use serde_json::{Value, json};
+use test_support::installed;
 
-use super::assert_error;
-use super::images::{Draft, version};
-use super::installed::installed;
-use super::mock_registry::CREDENTIALS;
-use super::server::{Server, response};
-use super::user::{User, run, tool};
+use crate::tests::assert_error;
+use crate::tests::images::{Draft, version};
+use crate::tests::mock_registry::CREDENTIALS;
+use crate::tests::server::{Server, response};
+use crate::tests::user::{User, run, tool};
 
 /// The password `secret`, hashed by bcrypt.
 const HTPASSWD: &str = "user:$2b$04$up85VB7rNl1euElU6m5Mque39uiQBhGBsECq4mnTEc1qutYtSLefK";

@@ -5,12 +5,12 @@ use std::io::Write;
 use std::process::{Command, Output};
 use std::sync::{Condvar, Mutex};
 
-use crate::support::text;
+use crate::text;
 
 /// The load of a small cluster.
-pub(crate) const CLUSTER: usize = 1;
+pub const CLUSTER: usize = 1;
 /// The load of a process that never waits.
-pub(crate) const CPU: usize = 3;
+pub const CPU: usize = 3;
 /// The load of something that must run alone.
 const HOST: usize = usize::MAX;
 
@@ -18,10 +18,10 @@ static LOAD: Mutex<usize> = Mutex::new(0);
 static RELEASED: Condvar = Condvar::new();
 
 /// A share of the CPUs. A thread that holds one must not wait for another.
-pub(crate) struct Permit(usize);
+pub struct Permit(usize);
 
 impl Permit {
-    pub(crate) fn acquire(load: usize) -> Self {
+    pub fn acquire(load: usize) -> Self {
         // Only the head of the queue waits for capacity, so light loads cannot starve heavy ones.
         static QUEUE: Mutex<()> = Mutex::new(());
         let capacity = CPU * std::thread::available_parallelism().map_or(1, usize::from);
@@ -40,14 +40,14 @@ impl Drop for Permit {
 }
 
 /// Runs a command that puts this load on the host.
-pub(crate) fn run(command: &mut Command, load: usize) -> Output {
+pub fn run(command: &mut Command, load: usize) -> Output {
     let _permit = Permit::acquire(load);
     command.output().unwrap()
 }
 
 /// Runs a command with real clusters. If it does not end as expected and its verdict is
 /// unknown, it is repeated with less beside it.
-pub(crate) fn run_cluster(command: &mut Command, is_expected: impl Fn(&Output) -> bool) -> Output {
+pub fn run_cluster(command: &mut Command, is_expected: impl Fn(&Output) -> bool) -> Output {
     for load in [CLUSTER, CPU] {
         let output = run(command, load);
         if is_expected(&output) || !is_unknown(&output) {
@@ -65,7 +65,7 @@ fn is_unknown(output: &Output) -> bool {
 }
 
 /// Tests all cases at once. Their threads have the name of the test.
-pub(crate) fn concurrently<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
+pub fn concurrently<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
     std::thread::scope(|scope| {
         for case in cases {
             let thread = std::thread::Builder::new().name(test_name());

@@ -5,7 +5,9 @@ use faultline_spec::plan::{Micro, Scan};
 use super::*;
 
 /// Performs every operation on an empty database.
-pub(in super::super) async fn expect_every_operation(client: impl Fn(ObjectKind) -> Bed) {
+pub(in crate::system_file::clients) async fn expect_every_operation(
+    client: impl Fn(ObjectKind) -> Bed,
+) {
     let insert = || Action::Insert { element: 7, reports_change: true };
     let elements = || Action::Read { missing: json!([]) };
     let steps = |own: fn(i64) -> Micro| {

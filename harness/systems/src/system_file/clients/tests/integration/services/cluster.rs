@@ -5,11 +5,11 @@ use std::process::Command;
 use faultline_base::recorder::Recorder;
 use faultline_spec::shipped::BuiltIn;
 use faultline_spec::template::{Template, arguments};
+use test_support::installed;
 
 use super::super::built_in::{address, scopes};
 use super::super::real_server::RealServer;
 use super::*;
-use crate::installed::installed;
 use crate::system_file::file::SystemFile;
 use crate::system_file::monitor::SystemFileMonitor;
 use crate::system_file::output::Output;

@@ -9,20 +9,20 @@ use std::time::Duration;
 
 use faultline_os::processes::User;
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
+use test_support::{installed, skip_without};
 
-use super::super::super::program::find_program;
-use crate::installed::{installed, skip_without};
+use crate::system_file::program::find_program;
 
 /// A running server. Killed when dropped.
-pub(in super::super) struct RealServer {
-    pub(in super::super) port: u16,
+pub(crate) struct RealServer {
+    pub(crate) port: u16,
     child: Child,
     _directory: tempfile::TempDir,
 }
 
 impl RealServer {
     /// Starts a Redis server with further arguments, or returns None if it is not installed.
-    pub(in super::super) fn redis(arguments: &[&str]) -> Option<Self> {
+    pub(crate) fn redis(arguments: &[&str]) -> Option<Self> {
         if !installed("redis-server") {
             return None;
         }
@@ -35,7 +35,7 @@ impl RealServer {
     }
 
     /// Creates a database and starts a PostgreSQL server, or returns None if it is not installed.
-    pub(in super::super) fn postgres() -> Option<Self> {
+    pub(crate) fn postgres() -> Option<Self> {
         let Some(programs) = postgres_programs() else {
             skip_without("postgres");
             return None;
@@ -70,7 +70,7 @@ impl RealServer {
 
     /// Creates a database and starts MariaDB with further arguments, or returns None if it is not
     /// installed. The user root has no password.
-    pub(in super::super) fn mariadb(arguments: &[&str]) -> Option<Self> {
+    pub(crate) fn mariadb(arguments: &[&str]) -> Option<Self> {
         if !installed("mariadb-install-db") {
             return None;
         }
@@ -137,7 +137,7 @@ impl RealServer {
         kill_process(Pid::from_child(&self.child), Signal::CONT).unwrap();
     }
 
-    pub(in super::super) fn kill(&mut self) {
+    pub(crate) fn kill(&mut self) {
         // The processes of PostgreSQL end with the first one.
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -151,13 +151,13 @@ impl Drop for RealServer {
 }
 
 /// A self-signed certificate for 127.0.0.1 and its key, in one file that any user can read.
-pub(in super::super) struct Certificate {
-    pub(in super::super) path: String,
+pub(crate) struct Certificate {
+    pub(crate) path: String,
     _directory: tempfile::TempDir,
 }
 
 impl Certificate {
-    pub(in super::super) fn new() -> Option<Self> {
+    pub(crate) fn new() -> Option<Self> {
         let directory = installed("openssl").then(|| tempfile::tempdir().unwrap())?;
         let script = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 \
             -subj /CN=db -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:false \
@@ -180,7 +180,7 @@ fn postgres_programs() -> Option<PathBuf> {
 ///
 /// The port is left in TIME_WAIT. The kernel does not hand out such a port, but a server can still
 /// bind it, with SO_REUSEADDR.
-pub(in super::super) fn free_port() -> u16 {
+pub(crate) fn free_port() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let _client = TcpStream::connect(address).unwrap();

@@ -10,16 +10,15 @@ mod zookeeper;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::atomic::{AtomicU8, Ordering};
 
 use faultline_spec::shipped::BuiltIn;
 use faultline_spec::template::{Template, arguments};
+use test_support::{installed, own_address, skip_without};
 
-use super::super::super::file::SystemFile;
-use super::super::super::requester::{NODE_ADDRESS, Requester};
 use super::real_server::RealServer;
 use super::*;
-use crate::installed::{installed, skip_without};
+use crate::system_file::file::SystemFile;
+use crate::system_file::requester::{NODE_ADDRESS, Requester};
 
 /// Nodes of a built-in system, each with an address of its own.
 struct Lab {
@@ -146,14 +145,6 @@ fn has_classes(arguments: &[String]) -> bool {
     let mut archives = archives.filter(|file| file.ends_with(".jar"));
     let missing = archives.find(|file| !Path::new(file).exists());
     missing.inspect(|file| skip_without(file)).is_none()
-}
-
-/// Returns an address of this machine that no other test uses. So servers can have their usual
-/// ports.
-pub(super) fn own_address() -> Ipv4Addr {
-    static COUNT: AtomicU8 = AtomicU8::new(1);
-    let [.., high, low] = std::process::id().to_be_bytes();
-    Ipv4Addr::new(127, 64 | (high & 63), low, COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
 /// Compares and sets a register that has another value, one that exists although it should not, and

@@ -8,8 +8,8 @@ use checker::history::EventType::{Fail, Info, Ok as Success};
 use faultline_spec::plan::Action;
 use serde_json::json;
 
-use super::super::tests::real_server::{Certificate, RealServer};
-use super::super::tests::sql::expect_every_operation;
+use super::super::tests::integration::real_server::{Certificate, RealServer};
+use super::super::tests::integration::sql::expect_every_operation;
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
 

@@ -92,8 +92,8 @@ struct ServeArguments {
     /// What to do about a damaged data directory
     #[arg(long, value_enum, default_value_t = OnCorruption::Refuse)]
     on_corruption: OnCorruption,
-    /// The build that the cluster last ran, aaf388e or 8c82c0e (docs/node.md). Needed only if
-    /// the node asks for it, because the two handled oversized commands differently
+    /// The build that the cluster last ran (CHANGELOG.md). Needed only if the node asks for it,
+    /// and its message names the choices
     #[arg(long, value_name = "COMMIT")]
     upgrade_from: Option<Predecessor>,
     /// Plant a bug in the node

@@ -100,14 +100,15 @@ fn trimmed(text: &str) -> String {
 }
 
 /// `flags.txt` has a line for each subcommand of a release, as in `kv members set --learners
-/// --voters`.
+/// --voters`. From 570dc957 on, it has only the new flags.
 #[test]
 fn every_flag_of_a_released_version_is_accepted() {
     let mut root = Cli::command();
     root.build();
     let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples");
-    for release in ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448"]
-    {
+    for release in [
+        "aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448", "570dc957",
+    ] {
         let lines = std::fs::read_to_string(samples.join(release).join("flags.txt")).unwrap();
         for line in lines.lines() {
             let (flags, names): (Vec<_>, Vec<_>) =

@@ -1,13 +1,14 @@
-//! What released versions recorded and offered works with this one. `tests/samples/` has some of
-//! everything, in a directory for each released commit.
+//! What released versions recorded and offered works with this one. `tests/samples/` has a
+//! directory for each released commit. From 570dc957 on, it has only what that stores differently.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
+use test_support::scheduler::concurrently;
 use test_support::{Place, check, has_namespaces, text};
 
-/// The released commits.
+/// The released commits that have a sample of everything.
 pub(crate) const RELEASES: [&str; 7] =
     ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448"];
 /// The recorded runs of each, with the exit code and the word for their verdicts.
@@ -17,9 +18,9 @@ const RUNS: [(&str, i32, &str); 4] = [
     ("undecided", 3, "undecided"),
     ("interrupted", 3, "undecided"),
 ];
-/// Recorded runs of system files, with their exit codes. The first two map a refused `cas` to
+/// Other recorded runs, with their exit codes. The first two map a refused `cas` to
 /// `fail` and to `mismatch`.
-const SYSTEM_FILE_RUNS: [(&str, i32); 15] = [
+const OTHER_RUNS: [(&str, i32); 18] = [
     ("fe4d92ec/cas-fail", 0),
     ("fe4d92ec/cas-mismatch", 0),
     ("fe4d92ec/commands-pass", 0),
@@ -35,6 +36,9 @@ const SYSTEM_FILE_RUNS: [(&str, i32); 15] = [
     ("2852b448/with-pass", 0),
     ("2852b448/with-violation", 1),
     ("2852b448/up", 0),
+    ("570dc957/lost-response", 1),
+    ("570dc957/outage", 1),
+    ("570dc957/rest", 0),
 ];
 
 /// Copies the samples of a release, because commands write into the directories of runs.
@@ -70,7 +74,7 @@ fn results_before_merge(place: &Place, directory: &str) -> Value {
 #[test]
 fn released_runs_keep_their_verdicts_counts_and_fields() {
     let runs_of = |release| RUNS.map(|(run, code, _)| (format!("{release}/{run}"), code));
-    let others = SYSTEM_FILE_RUNS.map(|(run, code)| (run.to_string(), code));
+    let others = OTHER_RUNS.map(|(run, code)| (run.to_string(), code));
     for (name, code) in RELEASES.into_iter().flat_map(runs_of).chain(others) {
         let run = sample(&name);
         let place = Place::new();
@@ -183,8 +187,8 @@ fn released_runs_are_replayed_with_their_verdicts() {
 }
 
 #[test]
-fn released_runs_of_system_files_are_reported() {
-    for (path, code) in SYSTEM_FILE_RUNS {
+fn other_released_runs_are_reported() {
+    for (path, code) in OTHER_RUNS {
         let place = copy_of(path);
         let run = path.split_once('/').unwrap().1;
         check(&place, &["report", run, "--out", "r.html", "--junit", "j.xml"], 0, &["r.html"]);
@@ -260,7 +264,7 @@ fn released_certificates_are_accepted() {
 
 #[test]
 fn released_workloads_are_valid() {
-    for release in RELEASES {
+    for release in RELEASES.into_iter().chain(["570dc957"]) {
         let place = unpacked(&format!("{release}/workloads.tar.gz"));
         check(&place, &["validate", "workloads"], 0, &["valid"]);
     }
@@ -274,6 +278,7 @@ fn released_campaigns_are_merged_compared_and_reported() {
         ("fe4d92ec", "2 passed, 2 with a violation"),
         ("d54aa7dd", "3 passed, 1 with a violation"),
         ("2852b448", "1 passed, 3 with a violation"),
+        ("570dc957", "2 with a violation"),
     ] {
         let place = copy_of(release);
         let campaign = &format!("{release}/campaign");
@@ -372,31 +377,35 @@ fn released_search_is_merged_with_its_outage() {
 
 #[test]
 fn released_search_is_merged_with_its_finding() {
-    for (release, conclusion) in [
-        ("a79d9cbd", "1 finding in 19 of 25 scenarios"),
-        ("fe4d92ec", "2 findings in 32 of 32 scenarios"),
-        ("d54aa7dd", "1 finding in 19 of 41 scenarios"),
-        ("2852b448", "1 finding in 46 of 68 scenarios"),
+    for (release, conclusion, anomaly) in [
+        ("a79d9cbd", "1 finding in 19 of 25 scenarios", "stale read"),
+        ("fe4d92ec", "2 findings in 32 of 32 scenarios", "stale read"),
+        ("d54aa7dd", "1 finding in 19 of 41 scenarios", "stale read"),
+        ("2852b448", "1 finding in 46 of 68 scenarios", "stale read"),
+        ("570dc957", "1 finding in 4 of 22 scenarios", "appears twice"),
     ] {
         let place = unpacked(&format!("{release}/searches.tar.gz"));
         let then = results_before_merge(&place, "store");
         check(&place, &["merge", "store", "--out", "search"], 1, &[conclusion]);
         assert_kept(&then, &json(&place.path().join("search/search.json")), "search");
         let run = format!("search/{}", then["findings"][0]["run"].as_str().unwrap());
-        check(&place, &["check", &run], 1, &["stale read"]);
+        check(&place, &["check", &run], 1, &[anomaly]);
     }
 }
 
 #[test]
 fn released_search_is_resumed() {
-    // They have used 66 s, 40 s, 86 s and 65 s. Since 2852b448, another node binary is another
-    // build, so that search has a script as its node, which starts the `faultline` on the PATH.
-    for (release, longer, flags) in [
-        ("a79d9cbd", "80s", &[][..]),
-        ("fe4d92ec", "54s", &[]),
-        ("d54aa7dd", "100s", &[]),
-        ("2852b448", "85s", &["--node-bin=./node.sh"]),
-    ] {
+    // Since 2852b448, another node binary is another build. So those searches have a script as
+    // their node, which starts the `faultline` on the PATH.
+    let script = &["--node-bin=./node.sh"][..];
+    let searches = [
+        ("a79d9cbd", 66, &[][..]),
+        ("fe4d92ec", 40, &[]),
+        ("d54aa7dd", 86, &[]),
+        ("2852b448", 65, script),
+        ("570dc957", 150, script),
+    ];
+    concurrently(searches, |(release, used_seconds, flags)| {
         let place = unpacked(&format!("{release}/searches.tar.gz"));
         std::fs::create_dir(place.path().join("bin")).unwrap();
         let this = env!("CARGO_BIN_EXE_faultline");
@@ -408,15 +417,15 @@ fn released_search_is_resumed() {
         assert_kept(&then, &json(&place.path().join("raft/search.json")), "search");
         // A slow host needs more time to start a run.
         let log = place.read("raft/search.jsonl");
-        let resume = |time| {
-            place.output(&[&search[..], &["--time", time, "--jobs=1"]].concat());
+        let mut attempts = [16, 60, 180].into_iter().map(|more_seconds| {
+            let time = format!("--time={}s", used_seconds + more_seconds);
+            place.output(&[&search[..], &[&time, "--jobs=1"]].concat());
             place.read("raft/search.jsonl").strip_prefix(&log).unwrap().to_string()
-        };
-        let mut attempts = [longer, "150s", "4m"].into_iter().map(resume);
+        });
         let added = attempts.find(|added| added.contains(r#""explore""#)).unwrap();
         assert!(!added.contains(r#""baseline""#), "{added}");
         assert_eq!(json(&place.path().join("raft/search.json"))["findings"], then["findings"]);
-    }
+    });
 }
 
 #[test]

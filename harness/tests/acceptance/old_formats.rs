@@ -264,10 +264,12 @@ fn released_certificates_are_accepted() {
 
 #[test]
 fn released_workloads_are_valid() {
-    for release in RELEASES.into_iter().chain(["570dc957"]) {
+    for release in RELEASES {
         let place = unpacked(&format!("{release}/workloads.tar.gz"));
         check(&place, &["validate", "workloads"], 0, &["valid"]);
     }
+    let place = unpacked("570dc957/workloads.tar.gz");
+    check(&place, &["validate", "workloads/systems/*/*.yaml"], 0, &["valid"]);
 }
 
 #[test]

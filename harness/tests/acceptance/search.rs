@@ -10,9 +10,14 @@ use test_support::{Place, check, expect, has_namespaces, installed, signal};
 
 use crate::sequences::store;
 
+/// For a store that never serves: a light load, and a short wait for it to recover.
+const IMPATIENT_SEARCH: [&str; 4] =
+    ["search", "system.yaml", "--set=clients.rate=100/s", "--set=expect.stall_limit=3s"];
+
 /// Leaves the crashes and the crash points, so that a short search gets to them.
 fn with_few_faults(place: &Place, skipped: &str) {
-    let skip = format!("search: {{ skip: [power_loss, pause, terminate, responses{skipped}], ");
+    let others = "power_loss, pause, terminate, responses, clock, rest";
+    let skip = format!("search: {{ skip: [{others}{skipped}], ");
     place.file("system.yaml", &place.read("system.yaml").replace("search: { ", &skip));
 }
 
@@ -105,10 +110,10 @@ fn system_that_does_not_start_or_serve_gets_the_reason() {
     let system = place.read("system.yaml");
     let server = place.read("store.py");
     place.file("store.py", "raise SystemExit('no licence')");
-    check(&place, &["search", "system.yaml"], 4, &["did not start", "no licence"]);
+    check(&place, &IMPATIENT_SEARCH, 4, &["did not start", "no licence"]);
     // The same directory takes the next try.
     place.file("store.py", &server.replace("send_response(200)", "send_response(503)"));
-    check(&place, &["search", "system.yaml"], 4, &["no write succeeded", "503"]);
+    check(&place, &IMPATIENT_SEARCH, 4, &["no write succeeded", "503"]);
     place.file("system.yaml", &system.replace("search: { ", "search: { skip: [powerloss], "));
     check(&place, &["search", "system.yaml"], 2, &["system.yaml:9:", "did you mean `power_loss`"]);
     check(&place, &["search", "etdc"], 2, &["neither a system file nor a built-in system"]);
@@ -136,7 +141,7 @@ fn outage_of_a_healthy_majority_is_a_finding_on_the_cluster_that_has_it() {
 fn search_stops_if_a_run_without_faults_cannot_pass() {
     let Some(place) = store() else { return };
     place.file("system.yaml", &place.read("system.yaml").replace("text | int", "body.count"));
-    check(&place, &["search", "system.yaml"], 3, &["without faults cannot pass", "read"]);
+    check(&place, &IMPATIENT_SEARCH, 3, &["without faults cannot pass", "read"]);
 }
 
 #[test]

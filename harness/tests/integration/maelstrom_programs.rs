@@ -70,10 +70,14 @@ fn javascript_programs_pass_without_their_bugs() {
     if !installed("node") {
         return;
     }
-    let broadcast = shipped("javascript/broadcast.js");
-    run_workload(&broadcast, "-w broadcast", "--twice", "appears twice");
-    let options = "-w lin-kv --node-count 3 --concurrency 2n --latency 100";
-    run_workload(&shipped("javascript/primary.js"), options, "--local-reads", "stale read");
+    let slow_links = "-w lin-kv --node-count 3 --concurrency 2n --latency 100";
+    let cases = [
+        ("broadcast", "-w broadcast", "--twice", "appears twice"),
+        ("primary", slow_links, "--local-reads", "stale read"),
+    ];
+    concurrently(cases, |(program, options, bug, words)| {
+        run_workload(&shipped(&format!("javascript/{program}.js")), options, bug, words);
+    });
 }
 
 #[test]

@@ -67,7 +67,8 @@ fn with_shell_secret(command: &mut Command) -> Output {
 
 fn place() -> Place {
     let place = Place::new();
-    place.file("w.yaml", WORKLOAD);
+    // No operation ever succeeds, so waiting for one would only take time.
+    place.file("w.yaml", &format!("{WORKLOAD}expect: {{ stall_limit: 2s }}\n"));
     place.file("system.yaml", SYSTEM);
     place.file("db.env", "OTHER=CANARY-other\r\nFROM_FILE='CANARY$env'\r\n");
     place.file("c.txt", "CANARY\\file\n");

@@ -7,9 +7,9 @@ use test_support::{Place, check, text};
 /// A workload that is much larger than the bug `ack-before-commit` needs.
 const LARGE: &str = "\
 system: { kind: raft, nodes: 5 }
-clients: { count: 12, rate: 300/s }
+clients: { count: 12, rate: 100/s }
 workload: { kind: register, keys: 6, mix: { read: 2, write: 2, cas: 1 } }
-duration: 20s
+duration: 12s
 faults:
   - every: 4s
     for: 1500ms

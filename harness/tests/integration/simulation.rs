@@ -11,7 +11,8 @@ const NO_REPORT: &str = "--report-failures-only";
 /// describe the host.
 fn run_files(workload: &str, seed: u64) -> BTreeMap<String, Vec<u8>> {
     let place = Place::new();
-    check(&place, &["simulate", workload, "--seed", &seed.to_string(), "-q"], 0, &[]);
+    let seed = format!("--seed={seed}");
+    check(&place, &["simulate", workload, &seed, "--set=clients.rate=150/s", "-q"], 0, &[]);
     let run = place.path().join("runs/latest");
     let mut files = BTreeMap::new();
     for name in ["history.jsonl", "schedule.jsonl", "verdict.json"] {

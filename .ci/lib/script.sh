@@ -9,7 +9,16 @@ faultline=$PWD/target/debug/faultline
 mkdir -p "$systems"
 out=$(mktemp -d)
 chmod a+rx "$out" # PostgreSQL runs as a user of its own
-trap 'rm -rf "$out"' EXIT
+
+# A run of real processes cannot be repeated, so a script that fails keeps its runs.
+clean_up() {
+  if [ $? != 0 ] && [ "$(ls -A "$out")" ]; then
+    echo "$0 failed; its files are kept in $out" >&2
+  else
+    rm -rf "$out"
+  fi
+}
+trap clean_up EXIT
 
 # Puts the programs of .ci/install on the PATH. RabbitMQ needs its Erlang, whose other programs
 # must not hide those of the machine.

@@ -22,6 +22,12 @@ jobs:
         with: { key: "${{ matrix.job }}" }
       - uses: mamba-org/setup-micromamba@v2 # for programs that Debian does not have
       - run: bash .ci/run ${{ matrix.job }}
+      # Tests and scripts that fail keep their temporary directories.
+      - if: failure()
+        run: tar czf kept-runs.tar.gz --ignore-failed-read runs /tmp/tmp* /tmp/.tmp* /tmp/fl*
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with: { name: "kept-runs-${{ matrix.job }}", path: kept-runs.tar.gz }
   deny:
     runs-on: ubuntu-24.04
     steps:

@@ -31,7 +31,16 @@ wait_until() {
 # has RESOURCE JSONPATH VALUE
 has() { [ "$(kubectl get "$1" -o "jsonpath={$2}")" = "$3" ]; }
 
-# The files end with the namespaces, so this is all that remains of a failure.
+# The files of the cluster end with its namespaces, but /tmp is that of the host.
+keep_runs() {
+  local kept
+  kept=$(mktemp -d)
+  # Each exists only if its test has begun.
+  cp -r "$work/results" "$kept" || :
+  kubectl --request-timeout=10s exec faultline -- tar c runs >"$kept/runs.tar" || :
+  echo "the runs are kept in $kept"
+}
+
 show_state() {
   tail -n 8 "$work"/logs/* /var/log/pods/*/*/*.log | cut -c-300
   kubectl --request-timeout=10s get pods,jobs,events
@@ -40,7 +49,7 @@ show_state() {
 isolate
 mkdir -p "$work/logs"
 cd "$work"
-trap '[ $? = 0 ] || show_state >&2' EXIT
+trap '[ $? = 0 ] || { keep_runs; show_state; } >&2' EXIT
 start_cluster
 for name in "${@:2}"; do "test_$name"; done
 say "passed: ${*:2}"

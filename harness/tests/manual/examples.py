@@ -175,23 +175,27 @@ class Reader:
 def test_page(page, runs_commands):
     """Prints a report, and returns whether every example is right."""
     start, notes, is_right = time.monotonic(), [], True
-    with tempfile.TemporaryDirectory() as name:
-        os.chmod(name, 0o755)  # PostgreSQL runs as a user of its own
-        Path(name, "workloads").symlink_to(ROOT / "workloads")
-        reader = Reader(Path(name), runs_commands)
-        for line, language, options, text in blocks(page):
-            absent = [p for p in options.get("needs", "").split(",") if p and not shutil.which(p)]
-            if absent:
-                notes.append(f"{page.name}:{line}: skipped: no {absent[0]}")
-                continue
-            try:
-                reader.follow(language, options, text)
-            except SlowHost:
-                notes.append(f"{page.name}:{line}: skipped the runs from here on: the host is slow")
-                reader.runs_commands = False
-            except (WrongExample, yaml.YAMLError) as error:
-                notes.append(f"{page.name}:{line}: {error}")
-                is_right = False
+    name = tempfile.mkdtemp()
+    os.chmod(name, 0o755)  # PostgreSQL runs as a user of its own
+    Path(name, "workloads").symlink_to(ROOT / "workloads")
+    reader = Reader(Path(name), runs_commands)
+    for line, language, options, text in blocks(page):
+        absent = [p for p in options.get("needs", "").split(",") if p and not shutil.which(p)]
+        if absent:
+            notes.append(f"{page.name}:{line}: skipped: no {absent[0]}")
+            continue
+        try:
+            reader.follow(language, options, text)
+        except SlowHost:
+            notes.append(f"{page.name}:{line}: skipped the runs from here on: the host is slow")
+            reader.runs_commands = False
+        except (WrongExample, yaml.YAMLError) as error:
+            notes.append(f"{page.name}:{line}: {error}")
+            is_right = False
+    if is_right:
+        shutil.rmtree(name)
+    else:
+        notes.append(f"{page.name}: its files are kept in {name}")
     summary = f"{page.name}: {'ok' if is_right else 'WRONG'} ({time.monotonic() - start:.0f} s)"
     print("\n".join([*notes, summary]), flush=True)
     return is_right

@@ -24,6 +24,7 @@ BLOCKS = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/ci.md").read_text(), re.D
 COMMAND, GITHUB, GITLAB, NIGHTLY, PARALLEL = BLOCKS  # a new block needs a test
 FAULTLINE = f'#!/bin/sh\nexec "{Path(sys.argv[1]).resolve()}" "$@"\n'
 FIXED = r"\d (gone|not seen)"  # which one depends on how many runs had each failure
+SITES = tempfile.mkdtemp()
 TOOLS = "bash cat curl find getconf git grep install mkdir mktemp rm sh sha256sum sort xargs"
 
 
@@ -42,8 +43,7 @@ class Site(unittest.TestCase):
     """A project with a passing workload, and a repository of Faultline without releases."""
 
     def setUp(self) -> None:
-        self.site = Path(tempfile.mkdtemp())
-        self.addCleanup(shutil.rmtree, self.site)
+        self.site = Path(tempfile.mkdtemp(dir=SITES))
         write(self.site / "built", FAULTLINE)
         self.stand_in(
             "cargo",
@@ -93,7 +93,7 @@ class Site(unittest.TestCase):
         return parse(replace(text, "https://github.com", (self.site / "server").as_uri()))
 
     def expect(self, code: int, job: Job, builds: bool | None = None) -> Job:
-        self.assertEqual(job.code, code, job.log)
+        self.assertEqual(job.code, code, f"{job.log}\nin {self.site}")
         if builds is not None:
             self.assertEqual("cargo builds" in job.log, builds, job.log)
         return job
@@ -244,4 +244,8 @@ class Examples(Site):
 if __name__ == "__main__":
     # In the background SIGINT is ignored, which the jobs would inherit.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    unittest.main(argv=sys.argv[:1] + sys.argv[2:], defaultTest=["Action", "Template", "Examples"])
+    classes = ["Action", "Template", "Examples"]
+    tests = unittest.main(argv=sys.argv[:1] + sys.argv[2:], defaultTest=classes, exit=False)
+    if not tests.result.wasSuccessful():
+        sys.exit(f"the files of the tests are kept in {SITES}")
+    shutil.rmtree(SITES)

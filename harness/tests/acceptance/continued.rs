@@ -40,6 +40,30 @@ fn crash_that_was_stored_without_a_signature_is_reproduced() {
 }
 
 #[test]
+fn outage_that_was_stored_with_a_signature_is_recognized() {
+    let place = copy_of("570dc957/outage");
+    check(&place, &["shrink", "outage", "--trust", "--time=0s"], 3, &["-- without a leader"]);
+    check(&place, &["bundle", "outage", "--tries=0"], 0, &[".tar.gz"]);
+}
+
+#[test]
+fn campaign_that_was_stored_with_explanations_is_continued() {
+    if !installed("python3") || !has_namespaces() {
+        return;
+    }
+    let place = copy_of("570dc957");
+    let stored = "570dc957/campaign";
+    check(&place, &["merge", stored, "--out=nights/first"], 1, &["2 with a violation"]);
+
+    let workload = "570dc957/lost-response/system/lost-response.yaml";
+    place.file(workload, &place.read("570dc957/lost-response/workload.yaml"));
+    check(&place, &["campaign", workload, "--seeds=2..2", "--resume", stored], 1, &[]);
+    assert!(runs(&place, stored).iter().any(|run| run["seed"] == 2));
+    let merge = ["merge", stored, "--out=nights/second", "--earlier=nights"];
+    check(&place, &merge, 1, &["known: set-full: element … appears twice"]);
+}
+
+#[test]
 fn violation_of_an_unknown_build_counts_until_its_seed_has_passed() {
     let place = copy_of("8c82c0e");
     place.file("small.yaml", &place.read("8c82c0e/pass/workload.yaml"));

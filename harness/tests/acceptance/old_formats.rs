@@ -20,7 +20,7 @@ const RUNS: [(&str, i32, &str); 4] = [
 ];
 /// Other recorded runs, with their exit codes. The first two map a refused `cas` to
 /// `fail` and to `mismatch`.
-const OTHER_RUNS: [(&str, i32); 18] = [
+const OTHER_RUNS: [(&str, i32); 21] = [
     ("fe4d92ec/cas-fail", 0),
     ("fe4d92ec/cas-mismatch", 0),
     ("fe4d92ec/commands-pass", 0),
@@ -36,6 +36,9 @@ const OTHER_RUNS: [(&str, i32); 18] = [
     ("2852b448/with-pass", 0),
     ("2852b448/with-violation", 1),
     ("2852b448/up", 0),
+    ("570dc957/broker", 0),
+    ("570dc957/degraded", 0),
+    ("570dc957/digests", 0),
     ("570dc957/lost-response", 1),
     ("570dc957/outage", 1),
     ("570dc957/rest", 0),

@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 use faultline_os::ledger::Ledger;
 use faultline_os::spawner::Spawner;
 use faultline_spec::workload::Distribution;
+use test_support::has_namespaces;
 
 use super::super::engine::{Counters, CutMode, Delay, Impairment, Loss, Rate, Reorder};
 use super::*;
@@ -41,6 +42,9 @@ fn isolated(test: &str, body: fn()) {
     if std::env::var_os(MARK).is_some() {
         enter_network_namespace().unwrap();
         return body();
+    }
+    if !has_namespaces() {
+        return;
     }
     let as_user: Vec<_> = if rustix::process::geteuid().is_root() {
         [&NOBODY[..], &OWN_USER_NAMESPACE].concat()
@@ -409,6 +413,9 @@ fn killed_harness_leaves_no_namespace() {
         println!("\nready");
         std::thread::sleep(PATIENCE);
         panic!("nobody killed this process");
+    }
+    if !has_namespaces() {
+        return;
     }
     let user =
         if rustix::process::geteuid().is_root() { vec![] } else { OWN_USER_NAMESPACE.to_vec() };

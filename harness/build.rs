@@ -2,6 +2,7 @@
 //! quickly. Only this crate is rebuilt after a commit.
 
 use std::env::var;
+use std::path::Path;
 use std::process::Command;
 
 fn main() {
@@ -14,13 +15,22 @@ fn main() {
     if var("OPT_LEVEL").is_ok_and(|level| level == "0") {
         println!("cargo:rustc-env=FAULTLINE_UNOPTIMISED=1");
     }
-    println!("cargo:rerun-if-changed=../.git/HEAD");
-    println!("cargo:rerun-if-changed=../.git/logs/HEAD");
-    let commit = Command::new("git").args(["rev-parse", "--short=12", "HEAD"]).output();
-    if let Some(commit) = commit.ok().filter(|output| output.status.success()) {
-        println!(
-            "cargo:rustc-env=FAULTLINE_COMMIT={}",
-            String::from_utf8_lossy(&commit.stdout).trim()
-        );
+    println!("cargo:rerun-if-changed=build.rs");
+    for name in ["HEAD", "logs/HEAD"] {
+        // For a file that is missing, every Cargo command would replace the binary.
+        if let Some(file) = rev_parse(&["--git-path", name])
+            && Path::new(&file).exists()
+        {
+            println!("cargo:rerun-if-changed={file}");
+        }
     }
+    if let Some(commit) = rev_parse(&["--short=12", "HEAD"]) {
+        println!("cargo:rustc-env=FAULTLINE_COMMIT={commit}");
+    }
+}
+
+/// Returns what `git rev-parse` prints, or None outside a repository.
+fn rev_parse(arguments: &[&str]) -> Option<String> {
+    let output = Command::new("git").arg("rev-parse").args(arguments).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_string())
 }

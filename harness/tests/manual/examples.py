@@ -192,7 +192,8 @@ def test_page(page, runs_commands):
         except (WrongExample, yaml.YAMLError) as error:
             notes.append(f"{page.name}:{line}: {error}")
             is_right = False
-    if is_right:
+    was_cut_short = runs_commands and not reader.runs_commands
+    if is_right and not was_cut_short:
         shutil.rmtree(name)
     else:
         notes.append(f"{page.name}: its files are kept in {name}")

@@ -170,8 +170,9 @@ def main() -> int:
     )
     parser.add_argument("bindir", metavar="BINDIR", type=Path)
     bindir = parser.parse_args().bindir.resolve()
-    if not (bindir / "pg_ctl").exists():
-        parser.error(f"there is no pg_ctl in {bindir}")
+    for program in ("pg_ctl", "psql"):
+        if not (bindir / program).exists():
+            parser.error(f"there is no {program} in {bindir}")
     if os.geteuid() == 0:
         parser.error("PostgreSQL does not run as root")
 

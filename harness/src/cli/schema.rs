@@ -6,7 +6,7 @@ use faultline_base::console::out;
 use faultline_search::audit::AuditList;
 use faultline_search::campaign::CampaignFile;
 use faultline_spec::objects::ObjectForm;
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{Workload, allow_short_forms};
 use faultline_spec::yaml::{FileKind, allow_draws, schema_of};
 use faultline_systems::system_file::file::SystemFile;
 
@@ -27,6 +27,7 @@ fn text(file: FileKind) -> String {
     let schema = match file {
         FileKind::Workload => {
             let mut schema = schema_of::<Workload>();
+            allow_short_forms(&mut schema);
             allow_draws(&mut schema);
             schema
         }

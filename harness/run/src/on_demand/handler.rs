@@ -8,7 +8,7 @@ use std::time::Duration;
 use faultline_net::Links;
 use faultline_os::spawner::Spawner;
 use faultline_spec::plan::CLIENTS;
-use faultline_spec::workload::{Fault, Workload};
+use faultline_spec::workload::{Fault, Workload, WorkloadSyntax};
 use faultline_spec::yaml;
 use faultline_systems::System;
 use faultline_systems::load::problem_with;
@@ -114,7 +114,8 @@ impl Handler {
 
     /// Parses a fault, and checks that this run can inject it.
     fn parse(&self, text: &str) -> Result<Fault, String> {
-        let (fault, _) = yaml::parse::<Fault>(Path::new("fault"), text).map_err(|wrong| {
+        let parsed = yaml::parse_as::<Fault>(&WorkloadSyntax::FAULT, Path::new("fault"), text);
+        let (fault, _) = parsed.map_err(|wrong| {
             let problems = Vec::from_iter(wrong.problems.into_iter().map(|it| it.message));
             format!("{} (a fault looks like 'kill: {{ node: n1 }}')", problems.join("; "))
         })?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use faultline_spec::workload::duration_words;
+use faultline_spec::workload::{WorkloadSyntax, duration_words};
 use faultline_spec::{shipped, yaml};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -118,7 +118,13 @@ impl Subject {
     pub(super) fn swarm(&self, name: &str, setup: &Setup, timing: &Timing, seed: u64) -> Value {
         let path = Path::new(name);
         let text = shipped::original(Path::new(name));
-        let parsed = yaml::parse_with::<Value>(path, text.unwrap_or_default(), &[], seed);
+        let parsed = yaml::parse_with::<Value>(
+            &WorkloadSyntax::FILE,
+            path,
+            text.unwrap_or_default(),
+            &[],
+            seed,
+        );
         let mut swarm = parsed.map(|parsed| parsed.value).unwrap_or_default();
         swarm["seed"] = seed.into();
         if self.file.is_none() {

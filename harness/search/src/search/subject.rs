@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use faultline_os::processes::{fingerprint, sha256};
 use faultline_spec::shipped::BuiltIn;
-use faultline_spec::workload::{Layout, REST, Workload};
+use faultline_spec::workload::{Layout, REST, Workload, WorkloadSyntax};
 use faultline_spec::yaml::{self, Setting};
 use faultline_systems::load::check_text;
 use faultline_systems::system_file::file::{Snapshots, SystemFile};
@@ -330,7 +330,13 @@ fn locate(named: &Path) -> anyhow::Result<(Value, Option<SystemFile>)> {
 
 fn overrides(settings: &[Setting]) -> anyhow::Result<Value> {
     let sections = "{ system: {}, clients: {}, workload: {}, expect: {} }";
-    let parsed = yaml::parse_with::<Value>(Path::new("search.yaml"), sections, settings, 0);
+    let parsed = yaml::parse_with::<Value>(
+        &WorkloadSyntax::FILE,
+        Path::new("search.yaml"),
+        sections,
+        settings,
+        0,
+    );
     let parsed = parsed.map_err(|errors| anyhow!("{errors}"))?;
     ensure!(parsed.drawn.is_empty(), "--set cannot `draw` values in a search");
     for key in ["faults", "duration", "swarm", "seed", "runs", "name"] {

@@ -6,7 +6,7 @@ use std::path::Path;
 use checker::sort::SharedSort;
 use faultline_spec::objects;
 use faultline_spec::plan::derive_schedule;
-use faultline_spec::workload::{MaelstromProgram, Workload, duration_words};
+use faultline_spec::workload::{MaelstromProgram, Workload, WorkloadSyntax, duration_words};
 use faultline_spec::yaml::{self, Diagnostics, in_line};
 use faultline_systems::load::check_text;
 use serde_json::Value;
@@ -32,7 +32,8 @@ pub struct Case {
 impl Case {
     /// Reads the text of a workload, whose system file is now at `system`.
     pub fn read(text: &str, system: Option<&Path>) -> Result<Self, Diagnostics> {
-        let (mut file, _): (Value, _) = yaml::parse(Path::new(NO_FILE), text)?;
+        let (mut file, _): (Value, _) =
+            yaml::parse_as(&WorkloadSyntax::FILE, Path::new(NO_FILE), text)?;
         if let Value::Object(fields) = &mut file {
             for key in NOT_KEPT {
                 fields.remove(key);
@@ -42,12 +43,24 @@ impl Case {
         if let Some(system) = system {
             set_system(&mut file, system);
         }
-        Self::new(file)
+        Ok(Self::new(file)?.with_explicit_sizes())
     }
 
     pub(super) fn new(file: Value) -> Result<Self, Diagnostics> {
         let workload = check_text(Path::new(NO_FILE), &text(&file))?;
         Ok(Self { file, workload })
+    }
+
+    /// Writes the numbers of nodes and keys into the file, because a default cannot be reduced.
+    fn with_explicit_sizes(mut self) -> Self {
+        let Workload { system, workload: work, .. } = &self.workload;
+        if system.nodes > 0 && !system.is_existing_cluster() {
+            self.file["system"]["nodes"] = system.nodes.into();
+        }
+        if work.suite().is_none() {
+            self.file["workload"]["keys"] = work.keys.into();
+        }
+        self
     }
 
     /// Returns the case with other faults: a list of rules. None if they do not fit.
@@ -187,4 +200,32 @@ fn sorted(value: &Value) -> Vec<(&str, &Value)> {
         |key: &str| FIRST_KEYS.iter().position(|first| *first == key).unwrap_or(FIRST_KEYS.len());
     fields.shared_sort_by_key(|(key, _)| (rank(key), *key));
     fields
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::simpler::with_less_detail;
+    use super::*;
+
+    const SHORT: &str = "system: raft\nclients: { count: 3, rate: 10/s }\nworkload: register\n\
+                         duration: 5s\nfaults: [{ at: 1s, for: 1s, kill: leader }]";
+
+    #[test]
+    fn case_has_the_long_forms_and_the_default_sizes() {
+        let long = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 10/s }\n\
+                    workload: { kind: register, keys: 8 }\nduration: 5s\nfaults:\n  \
+                    - { at: 1s, for: 1s, all_of: [{ kill: { node: leader } }] }\n";
+        assert_eq!(Case::read(SHORT, None).unwrap().text(), long);
+    }
+
+    #[test]
+    fn simpler_case_never_grows_back_to_a_default_size() {
+        let small = SHORT.replace("raft", "{ kind: raft, nodes: 1 }");
+        let small = small.replace("register", "{ kind: register, keys: 1 }");
+        let case = Case::read(&small, None).unwrap();
+        for simpler in with_less_detail(&case.file, &case.workload).into_iter().flat_map(Case::new)
+        {
+            assert_eq!((simpler.workload.system.nodes, simpler.workload.workload.keys), (1, 1));
+        }
+    }
 }

@@ -16,6 +16,8 @@ const SIZES: [&str; 12] = [
     "at", "count", "duration", "every", "for", "keys", "members", "nodes", "rate", "rest", "times",
     "wait",
 ];
+/// Keys whose defaults may be larger or vaguer than the value that they would replace.
+const NEVER_LEFT_OUT: [&str; 3] = ["keys", "node", "nodes"];
 /// Targets that depend on chance, or name several nodes.
 const VAGUE_TARGETS: [&str; 7] =
     ["any", "all", "candidate", "follower", "followers", "majority", "minority"];
@@ -94,9 +96,11 @@ fn simpler_values(value: &Value) -> Vec<Value> {
 fn simpler_mappings(fields: &Map<String, Value>) -> Vec<Value> {
     let mut mappings = Vec::new();
     for (key, value) in fields {
-        let mut without = fields.clone();
-        without.remove(key);
-        mappings.push(Value::Object(without));
+        if !NEVER_LEFT_OUT.contains(&key.as_str()) {
+            let mut without = fields.clone();
+            without.remove(key);
+            mappings.push(Value::Object(without));
+        }
 
         for simpler in smaller(key, value).into_iter().chain(simpler_values(value)) {
             let mut changed = fields.clone();

@@ -33,8 +33,9 @@ pub struct Work {
     /// What that file says.
     #[serde(skip)]
     pub custom: Option<Arc<ObjectFile>>,
-    /// The number of independent objects, named k0, k1, …; needed except for `commands`.
-    #[serde(default = "one")]
+    /// The number of independent objects, named k0, k1, …; default 8, or 1 for a Maelstrom
+    /// workload with a single object.
+    #[serde(default = "default_keys")]
     pub keys: u32,
     /// The relative weight of each operation, or of each step type in transactions. If `mix` is
     /// given, an operation that it leaves out has weight 0. Without `mix`, all weights are equal,
@@ -88,6 +89,7 @@ pub struct Work {
     pub negative_balances: bool,
     /// `broker`: how often a message is delivered: `at-least-once` (default), `at-most-once`, or
     /// `exactly-once`. `stream`: with `at-least-once`, one send may add several entries.
+    #[serde(default)]
     #[schemars(schema_with = "guarantees")]
     pub delivery: Option<Guarantee>,
     /// `lease`: the time to live; default 2s.
@@ -138,8 +140,8 @@ pub struct Work {
     pub suite: Option<Arc<Suite>>,
 }
 
-fn one() -> u32 {
-    1
+fn default_keys() -> u32 {
+    8
 }
 
 fn guarantees(_: &mut SchemaGenerator) -> Schema {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::Workload;
+use super::{Workload, WorkloadSyntax};
 use crate::yaml;
 
 /// Returns a register workload without faults and with this mix.
@@ -26,5 +26,6 @@ fn parse(work: &str, faults: &str) -> Workload {
         "name: w\nsystem: {{ kind: raft, nodes: 5 }}\nclients: {{ count: 10, rate: 500/s }}\n\
          workload: {{ {work} }}\nduration: 30s\nfaults: {faults}\n"
     );
-    yaml::parse(Path::new("w.yaml"), &text).unwrap_or_else(|error| panic!("{error}")).0
+    let parsed = yaml::parse_as(&WorkloadSyntax::FILE, Path::new("w.yaml"), &text);
+    parsed.unwrap_or_else(|error| panic!("{error}")).0
 }

@@ -3,8 +3,8 @@
 //! `shape.rs` defines the top level; `system.rs`, `maelstrom.rs`, `limits.rs`, `clients.rs`,
 //! `expect.rs` and `kind/work.rs` define its sections. `rule.rs`, `step.rs` and `trigger.rs`
 //! define when faults happen, `target.rs` to which nodes, and `fault/` has a file for each kind of
-//! fault. `faultline_systems::load` reads a workload with its system file, and validates them
-//! together.
+//! fault. `syntax.rs` has the short forms. `faultline_systems::load` reads a workload with its
+//! system file, and validates them together.
 
 mod clients;
 #[doc(hidden)]
@@ -23,6 +23,7 @@ mod rule;
 mod selection;
 mod shape;
 mod step;
+mod syntax;
 mod system;
 mod target;
 mod trigger;
@@ -43,6 +44,7 @@ pub use self::selection::Selection;
 pub use self::shape::{Budget, Expectations, Floors, Source, Workload};
 pub(crate) use self::step::Weighted;
 pub use self::step::{Choice, Lasts, RuleStep};
+pub use self::syntax::{WorkloadSyntax, allow_short_forms, is_file};
 pub use self::system::{LinkKind, ReadPath, SystemFacts, SystemKind, SystemSection};
 pub use self::target::{NODES_MAX, Part, Target, is_node_name};
 pub use self::trigger::{

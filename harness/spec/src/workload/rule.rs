@@ -109,7 +109,7 @@ impl TryFrom<RawRule> for FaultRule {
             }
             (Some(steps), false) if r#for.is_none() && until.is_none() => (true, steps),
             (Some(_), false) => return Err("`for` and `until` belong to the steps of a sequence"),
-            _ => return Err("a fault rule has exactly one of `one_of`, `all_of` and `sequence`"),
+            _ => return Err("a rule has a fault, or one of `one_of`, `all_of` and `sequence`"),
         };
         // The parser of the list of rules fills in the number.
         Ok(Self { number: 0, when, steps, in_sequence })
@@ -249,9 +249,9 @@ mod tests {
             ("at: 1s\ntimes: 2\nfor: 1s\nall_of: []", "`times` requires `on`"),
             ("on: { operations: 5 }\ntimes: often\nfor: 1s\nall_of: []", "nor `always`"),
             ("at: 1s\nall_of: []", "missing key `for`"),
-            ("at: 1s\nfor: 1s", "exactly one of `one_of`, `all_of` and `sequence`"),
+            ("at: 1s\nfor: 1s", "a fault, or one of `one_of`, `all_of` and `sequence`"),
             ("at: 1s\nfor: 1s\nsequence: []", "belong to the steps"),
-            ("at: 1s\nsequence: [{ all_of: [] }]", "`for` or `wait`"),
+            ("at: 1s\nsequence: [{ all_of: [] }]", "needs `for`, or `inject`"),
             ("at: 1s\nsequence: [{ wait: 1s, all_of: [] }]", "has no faults"),
             ("at: 1s\nsequence: [{}]", "`for` or `wait`"),
             ("at: 1s\nsequence: [{ heal: all, wait: 1s }]", "only one of `for`, `wait`"),

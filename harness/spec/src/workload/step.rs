@@ -188,7 +188,9 @@ impl TryFrom<RawStep> for RuleStep {
             }
             (Some(Time(wait)), None) => Ok(Self { lasts: Lasts::For(wait), ..step }),
             (None, Some(lasts)) => Self { lasts, ..step }.choosing(one_of, all_of),
-            (None, None) if has_choice || has_time => Err("a step needs `for` or `wait`"),
+            (None, None) if has_choice => Err("a step with faults needs `for`, or `inject` for \
+                                               faults that last until `heal`"),
+            (None, None) if has_time => Err("a step needs `for` or `wait`"),
             (None, None) => match inject {
                 Some(faults) if faults.is_empty() => Err("`inject` needs at least one fault"),
                 Some(faults) => Ok(Self { faults, ..step }),
@@ -218,7 +220,7 @@ impl RuleStep {
         match (one_of, all_of) {
             (Some(faults), None) => Ok(Self { choice: Choice::OneOf, faults, ..self }),
             (None, Some(faults)) => Ok(Self { choice: Choice::AllOf, faults, ..self }),
-            _ => Err("expected exactly one of `one_of` and `all_of`"),
+            _ => Err("expected a fault, or one of `one_of` and `all_of`"),
         }
     }
 }

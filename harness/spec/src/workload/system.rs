@@ -32,8 +32,9 @@ pub struct SystemSection {
     /// The path of a system file, relative to the workload.
     #[serde(default)]
     pub file: Option<PathBuf>,
-    /// The number of nodes, named n1, n2, …; not needed where the system file lists them. With
-    /// roles, the number of nodes of each role that has neither `count` nor `names`.
+    /// The number of nodes, named n1, n2, …; default 3, or 1 for a single server, unless the system
+    /// file decides it. With roles, the number of nodes of each role that has neither `count` nor
+    /// `names`.
     #[serde(default)]
     pub nodes: u32,
     /// Values for the templates of the system file.

@@ -9,7 +9,7 @@ use super::in_line;
 use super::spans::{Node, Problem, Segment};
 
 /// The key of a mapping that stands for a drawn value.
-const DRAW: &str = "draw";
+pub(crate) const DRAW: &str = "draw";
 
 /// A value that a seed drew.
 #[derive(Clone, Debug, PartialEq, Eq)]

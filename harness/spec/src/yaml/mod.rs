@@ -7,6 +7,8 @@ mod kind;
 mod secret_setting;
 mod setting;
 mod spans;
+mod syntax;
+mod tree;
 pub mod units;
 
 use std::path::Path;
@@ -22,6 +24,7 @@ use serde_json::{Value, json};
 use serde_path_to_error::Segment as PathSegment;
 
 pub use self::diagnostics::{Diagnostic, Diagnostics};
+pub(crate) use self::draw::DRAW;
 pub use self::draw::{Drawn, allow_draws, words};
 pub use self::kind::FileKind;
 pub use self::secret_setting::conceal_command;
@@ -29,6 +32,9 @@ use self::secret_setting::{Secrets, conceal};
 pub use self::setting::Setting;
 pub(crate) use self::spans::Problem;
 pub use self::spans::{Node, Place, Segment};
+use self::syntax::Plain;
+pub use self::syntax::Syntax;
+pub(crate) use self::tree::{Tree, entry};
 use crate::shipped;
 
 /// The maximum size of a file. The copy in a run directory, which has the settings in it, is longer
@@ -118,7 +124,17 @@ const EDITOR_MARK: &str = "yaml-language-server:";
 /// Parses the text of a file. Returns its value, and where everything stands. `path` is used in
 /// messages.
 pub fn parse<T: DeserializeOwned>(path: &Path, text: &str) -> Result<(T, Node), Diagnostics> {
-    parse_and_edit(path, text, &[], 0, false).map(|parsed| (parsed.value, parsed.map))
+    parse_as(&Plain, path, text)
+}
+
+/// Like [`parse`], for a kind of file with a syntax of its own. The value and the positions are
+/// those of the long forms.
+pub fn parse_as<T: DeserializeOwned>(
+    syntax: &dyn Syntax,
+    path: &Path,
+    text: &str,
+) -> Result<(T, Node), Diagnostics> {
+    parse_and_edit(syntax, path, text, &[], 0, false).map(|parsed| (parsed.value, parsed.map))
 }
 
 /// A file that was parsed.
@@ -126,7 +142,8 @@ pub struct Parsed<T> {
     pub value: T,
     /// Where everything stands.
     pub map: Node,
-    /// The text that has the settings and the drawn values in it. They cost the file its comments.
+    /// The text that has the settings and the drawn values in it. They cost the file its comments
+    /// and its short forms.
     pub text: String,
     /// What the seed drew.
     pub drawn: Vec<Drawn>,
@@ -137,15 +154,17 @@ pub struct Parsed<T> {
 /// Parses the text of a file in which the command line sets some values, and the seed draws others.
 /// Its value has the secrets of `--set`, so it must not be stored.
 pub fn parse_with<T: DeserializeOwned>(
+    syntax: &dyn Syntax,
     path: &Path,
     text: &str,
     settings: &[Setting],
     seed: u64,
 ) -> Result<Parsed<T>, Diagnostics> {
-    parse_and_edit(path, text, settings, seed, true)
+    parse_and_edit(syntax, path, text, settings, seed, true)
 }
 
 fn parse_and_edit<T: DeserializeOwned>(
+    syntax: &dyn Syntax,
     path: &Path,
     text: &str,
     settings: &[Setting],
@@ -164,8 +183,13 @@ fn parse_and_edit<T: DeserializeOwned>(
         let place = error.location().map(|at| Place::in_file(at.line(), at.column()));
         failed((place.unwrap_or(map.place), error.to_string()))
     })?;
+
+    // Settings and draws see only long forms, because a draw depends on its path. The value of a
+    // setting may have short forms too.
+    syntax.expand(Tree::new(&mut file, &mut map)).map_err(malformed)?;
     for (index, setting) in settings.iter().enumerate() {
-        setting.apply(index + 1, &mut file, &mut map).map_err(malformed)?;
+        setting.apply(syntax, index + 1, &mut file, &mut map).map_err(malformed)?;
+        syntax.expand(Tree::new(&mut file, &mut map)).map_err(malformed)?;
     }
     let drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
 

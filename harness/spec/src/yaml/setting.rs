@@ -3,6 +3,7 @@
 use serde_yaml::{Mapping, Value};
 
 use super::spans::{Node, Place, Problem, Segment};
+use super::syntax::Syntax;
 
 /// A value from the command line, and where in the file it belongs.
 #[derive(Clone, Debug)]
@@ -61,17 +62,19 @@ impl Setting {
     /// setting, from 1.
     pub(super) fn apply(
         &self,
+        syntax: &dyn Syntax,
         number: usize,
         value: &mut Value,
         map: &mut Node,
     ) -> Result<(), Problem> {
         let here = |place: Place| Place { setting: Some(number), ..place };
-        self.replace(&self.path, "the file", &here, value, map)
+        self.replace(syntax, &self.path, "the file", &here, value, map)
     }
 
     /// Replaces what the rest of the path names below a value.
     fn replace(
         &self,
+        syntax: &dyn Syntax,
         path: &[(String, Place)],
         parent: &str,
         here: &impl Fn(Place) -> Place,
@@ -84,6 +87,10 @@ impl Setting {
             map.relocate(here);
             return Ok(());
         };
+        if let Some(omitted) = syntax.omitted_key(value, key) {
+            let path = [&[(omitted.to_string(), *place)], path].concat();
+            return self.replace(syntax, &path, parent, here, value, map);
+        }
         let place = here(*place);
 
         // A seed draws one of these mappings, so each gets the value.
@@ -94,7 +101,7 @@ impl Setting {
                 let map = map.enter(&Segment::Key("draw".into()), place);
                 let map = map.and_then(|map| map.enter(&Segment::Index(index), place));
                 let map = map.expect("the map has the shape of the file");
-                self.replace(path, parent, here, &mut value["draw"][index], map)?;
+                self.replace(syntax, path, parent, here, &mut value["draw"][index], map)?;
             }
             return Ok(());
         }
@@ -125,7 +132,7 @@ impl Setting {
             }
         };
         let map = map.enter(&segment, place).expect("the map has the shape of the file");
-        self.replace(rest, key, here, value, map)
+        self.replace(syntax, rest, key, here, value, map)
     }
 }
 

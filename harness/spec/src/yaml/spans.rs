@@ -172,6 +172,26 @@ impl Node {
         Some(&mut entries[index].2)
     }
 
+    /// Returns a mapping with this node as the value of its only key, which is at `place`.
+    pub(super) fn under(self, key: &str, place: Place) -> Self {
+        Self { place, content: Content::Mapping(vec![(key.into(), place, self)]) }
+    }
+
+    /// Returns a list with this node as its only item.
+    pub(super) fn in_list(self) -> Self {
+        Self { place: self.place, content: Content::Sequence(vec![self]) }
+    }
+
+    /// Moves a key of this mapping into a new mapping under `outer`, at the same position.
+    pub(super) fn move_under(&mut self, key: &str, outer: &str) {
+        let Content::Mapping(entries) = &mut self.content else { return };
+        let Some((name, place, node)) = entries.iter_mut().find(|(name, ..)| name == key) else {
+            return;
+        };
+        *name = outer.into();
+        *node = node.clone().under(key, *place);
+    }
+
     /// Moves the node and all nodes within it.
     pub(super) fn relocate(&mut self, moved: &impl Fn(Place) -> Place) {
         self.place = moved(self.place);

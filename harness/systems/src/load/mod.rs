@@ -1,6 +1,7 @@
 //! Loads a workload with the system that it names, or reports all errors in them. Every error has
 //! its line and column and, where possible, the nearest valid word.
 
+mod defaults;
 mod draft;
 mod find;
 mod maelstrom_draft;
@@ -19,7 +20,8 @@ use faultline_base::sanitize::secrets;
 use faultline_spec::objects::{self, ObjectFile};
 use faultline_spec::shipped;
 use faultline_spec::workload::{
-    ObjectKind, Source, SystemFacts, SystemKind, SystemSection, Workload, latest_generator,
+    ObjectKind, Source, SystemFacts, SystemKind, SystemSection, Workload, WorkloadSyntax,
+    latest_generator,
 };
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Parsed, Setting, words};
 use serde_json::json;
@@ -203,7 +205,8 @@ fn parse_all(source: Source, only_seed: Option<u64>) -> Result<Workload, Diagnos
 /// Parses a workload with the values that a seed draws.
 fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     let Source { path, text, settings, directory, system, is_recorded } = source;
-    let parsed: Parsed<Workload> = yaml::parse_with(path, text, settings, seed)?;
+    let parsed: Parsed<Workload> =
+        yaml::parse_with(&WorkloadSyntax::FILE, path, text, settings, seed)?;
     let mut workload = parsed.value;
     workload.text = parsed.text;
     workload.system.set_secrets = parsed.secrets;
@@ -237,9 +240,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     }
 
     // Fill in the values that depend on them.
-    if workload.system.nodes == 0 && workload.system.is_existing_cluster() {
-        workload.system.nodes = workload.system.node_names().len() as u32;
-    }
+    defaults::complete(&mut workload, &parsed.map);
     if SystemFile::of(&workload.system).is_some_and(SystemFile::has_no_leaders) {
         workload.adapt_to_no_leader();
     }

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use faultline_spec::workload::{Fault, Workload};
-use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Node};
+use faultline_spec::workload::{Fault, Workload, WorkloadSyntax};
+use faultline_spec::yaml::{self, Diagnostic, Diagnostics};
+use serde::de::IgnoredAny;
 
 use super::validate::step_path;
 
@@ -16,7 +17,8 @@ pub fn object(
     against: impl Fn(&Fault) -> Option<String>,
 ) -> Option<Diagnostics> {
     let text = yaml::read(path, "workload").unwrap_or_default();
-    let map = Node::map(&text).ok();
+    let parsed = yaml::parse_as::<IgnoredAny>(&WorkloadSyntax::FILE, path, &text);
+    let map = parsed.ok().map(|(_, map)| map);
     let mut problems: Vec<_> =
         whole.map(|message| Diagnostic { place: None, message }).into_iter().collect();
     for (number, rule) in workload.faults.iter().enumerate() {
@@ -55,6 +57,7 @@ faults:
     sequence:
       - { for: 1s, one_of: [kill: { node: n1 }] }
       - { for: 1s, one_of: [pause: { node: n1 }] }
+  - { at: 6s, for: 1s, pause: n1 }
 ";
         std::fs::write(&path, yaml).unwrap();
         let workload = super::super::load(&path).unwrap();
@@ -66,7 +69,7 @@ faults:
             let places = description.lines().filter_map(|line| line.split_once("w.yaml:"));
             places.map(|(_, place)| place.to_string()).collect()
         };
-        assert_eq!(problems(None, "pause"), ["6:53: no", "10:29: no"]);
+        assert_eq!(problems(None, "pause"), ["6:53: no", "10:29: no", "11:24: no"]);
         assert_eq!(problems(Some("never"), "kill"), [" never", "6:33: no", "9:29: no"]);
         assert!(problems(None, "wipe").is_empty());
     }

@@ -34,6 +34,11 @@ pub(crate) enum Api {
 }
 
 impl Api {
+    /// Whether its messages name no key.
+    pub(crate) fn has_single_object(self) -> bool {
+        matches!(self, Self::Set | Self::PnCounter)
+    }
+
     pub(crate) fn of(kind: ObjectKind) -> Self {
         match kind {
             ObjectKind::Register => Self::LinKv,

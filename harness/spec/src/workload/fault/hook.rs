@@ -12,11 +12,18 @@ use crate::workload::Target;
 pub struct Hook {
     /// The name of the hook.
     pub name: String,
-    /// The nodes to run it on.
+    /// The nodes to run it on; default `any`.
+    #[serde(default = "any_node")]
     pub node: Target,
 }
 
+fn any_node() -> Target {
+    Target::Any
+}
+
 impl FaultSpec for Hook {
+    const MAIN_KEYS: &'static [&'static str] = &["name"];
+
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

@@ -49,6 +49,10 @@ const DELAY_MAX: Duration = Duration::from_secs(60);
 
 /// The properties of a kind of fault. Its parameters implement this.
 trait FaultSpec {
+    /// The keys whose value alone can stand for the parameters, as in `kill: leader`. Only a fault
+    /// that needs no other key has any.
+    const MAIN_KEYS: &'static [&'static str] = &[];
+
     /// What it needs of the machine, beyond what every run needs.
     const NEEDS: &'static [Capability] = &[];
 
@@ -173,6 +177,14 @@ macro_rules! faults {
                     <$parameters>::VARIANT,
                 )*];
                 all.into_iter().flatten()
+            }
+
+            /// Returns the keys whose value alone can stand for the parameters of a kind.
+            pub fn main_keys(kind: &str) -> &'static [&'static str] {
+                match kind {
+                    $(stringify!($key) => <$parameters>::MAIN_KEYS,)*
+                    _ => &[],
+                }
             }
 
             /// Returns what this fault needs of the machine.

@@ -101,6 +101,8 @@ impl Partition {
 }
 
 impl FaultSpec for Partition {
+    const MAIN_KEYS: &'static [&'static str] = &["shape", "isolate"];
+
     const VARIANT: Option<Requirement> =
         Some(Requirement { name: "partition, mode: reject", needs: &[Capability::Refusal] });
 

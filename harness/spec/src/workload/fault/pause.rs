@@ -16,6 +16,8 @@ pub struct Pause {
 }
 
 impl FaultSpec for Pause {
+    const MAIN_KEYS: &'static [&'static str] = &["node"];
+
     const NEEDS: &'static [Capability] = &[Capability::Stop];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {

@@ -51,6 +51,8 @@ pub enum DirectoryEntries {
 }
 
 impl FaultSpec for PowerLoss {
+    const MAIN_KEYS: &'static [&'static str] = &["node"];
+
     const NEEDS: &'static [Capability] = &[Capability::LossyDisk, Capability::FileCalls];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {

@@ -16,6 +16,8 @@ pub struct Replace {
 }
 
 impl FaultSpec for Replace {
+    const MAIN_KEYS: &'static [&'static str] = &["node"];
+
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

@@ -46,6 +46,8 @@ impl Restart {
 }
 
 impl FaultSpec for Restart {
+    const MAIN_KEYS: &'static [&'static str] = &["node"];
+
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

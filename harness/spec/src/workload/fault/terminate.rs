@@ -15,6 +15,8 @@ pub struct Terminate {
 }
 
 impl FaultSpec for Terminate {
+    const MAIN_KEYS: &'static [&'static str] = &["node"];
+
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

@@ -15,6 +15,8 @@ pub struct Transfer {
 }
 
 impl FaultSpec for Transfer {
+    const MAIN_KEYS: &'static [&'static str] = &["to"];
+
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("to", &self.to)]
     }

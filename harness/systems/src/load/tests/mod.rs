@@ -5,6 +5,7 @@ mod faults;
 mod maelstrom;
 mod sections;
 mod sequences;
+mod short_forms;
 mod suites;
 mod syntax;
 

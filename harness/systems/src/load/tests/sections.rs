@@ -54,11 +54,7 @@ fn invalid_value_is_reported_with_position() {
         "nodes: 5.5",
         "2:30: invalid type: floating point `5.5`, expected a whole number",
     );
-    check(
-        "{ kind: raft, nodes: 5 }",
-        "raft",
-        "2:9: invalid type: string \"raft\", expected a mapping",
-    );
+    check("{ kind: raft, nodes: 5 }", "[raft]", "2:9: invalid type: sequence, expected a mapping");
     check("checks: [linearizable]", "checks: []", "19:9: at least one check is needed");
     check("[linearizable]", "[linearizable, linearizable]", "19:9: a check is named twice");
     check("rate: 500/s", "rate: 0.0000000001/s", "5:9: at least 0.01/s");

@@ -33,7 +33,6 @@ fn misspelt_key_is_reported_with_position_and_nearest_key() {
 #[test]
 fn missing_duplicate_and_conflicting_keys_are_reported() {
     check("duration: 30s\n", "", "1:1: missing key `duration`");
-    check("  keys: 8\n", "", "8:3: missing key `keys` in `workload`");
     check(
         "duration: 30s",
         "duration: 30s\nduration: 10s",

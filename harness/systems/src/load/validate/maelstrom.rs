@@ -26,7 +26,7 @@ impl Validation<'_> {
 
         let work = &self.workload.workload;
         let is_set = Api::of(work.kind) == Api::Set;
-        let has_single_object = is_set || Api::of(work.kind) == Api::PnCounter;
+        let has_single_object = Api::of(work.kind).has_single_object();
         let message = "this Maelstrom workload has a single object: set `keys: 1`";
         self.require(!has_single_object || work.keys == 1, &path!["workload", "keys"], message);
         let message =

@@ -1,4 +1,4 @@
-//! Validates `kind: commands`, and the keys that only it may leave out.
+//! Validates `kind: commands`, and the key that only it may leave out.
 
 use faultline_spec::workload::{Fault, Names, ObjectKind, Suite};
 use faultline_spec::yaml::{Segment, suggest};
@@ -12,11 +12,8 @@ impl Validation<'_> {
         let map = self.map;
         let has = |section, key| map.key_at(&[section, key]).is_some();
         if workload.workload.kind != ObjectKind::Commands {
-            for (section, key) in [("clients", "rate"), ("workload", "keys")] {
-                let message = format!("missing key `{key}` in `{section}`");
-                self.require(has(section, key), &path![section], message);
-            }
-            return;
+            let message = "missing key `rate` in `clients`";
+            return self.require(has("clients", "rate"), &path!["clients"], message);
         }
         for (section, key) in [("workload", "keys"), ("workload", "mix"), ("expect", "notices")] {
             let message = format!("`{key}` does not apply to `kind: commands`");

@@ -8,6 +8,10 @@ use schemars::JsonSchema;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 
+/// The methods of RFC 9110 and RFC 5789.
+const STANDARD_METHODS: [&str; 9] =
+    ["GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH"];
+
 /// A request by HTTP/1.1, with at most one of the three kinds of body.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -99,5 +103,24 @@ impl TlsSpec {
 
 fn method<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Method, D::Error> {
     let name = String::deserialize(deserializer)?;
+    // Methods are case-sensitive, and servers know the standard ones only in upper case.
+    let standard = STANDARD_METHODS.into_iter().find(|known| known.eq_ignore_ascii_case(&name));
+    let name = standard.unwrap_or(&name);
     Method::from_bytes(name.as_bytes()).map_err(|_| D::Error::custom("not an HTTP method"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_standard_methods_are_sent_in_upper_case() {
+        for (written, sent) in
+            [("put", "PUT"), ("Post", "POST"), ("GET", "GET"), ("Purge", "Purge")]
+        {
+            assert_eq!(method(json!(written)).unwrap(), sent);
+        }
+    }
 }

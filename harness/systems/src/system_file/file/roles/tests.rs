@@ -111,7 +111,7 @@ fn errors_in_roles_have_their_positions() {
 fn workloads_count_only_voters() {
     let fault = |fault: &str| format!("faults: [{{ at: 1s, for: 1s, all_of: [{fault}] }}]");
     for (system, rest, wanted) in [
-        ("", "faults: none".into(), "set `nodes`: the role `store` has no `count`"),
+        ("nodes: 0", "faults: none".into(), "set `nodes`: the role `store` has no `count`"),
         ("nodes: 11", "faults: none".into(), "at most 32 nodes, of which 12 vote"),
         ("nodes: 1", "faults: none\nexpect: { copies: 4 }".into(), "there are only 3 voters"),
         ("nodes: 1", fault("replace: { node: any of proxy }"), "the target must be a voter"),
@@ -121,6 +121,7 @@ fn workloads_count_only_voters() {
         let error = workload(FILE, system, &rest).unwrap_err();
         assert!(error.contains(wanted), "{rest}: {error}");
     }
+    assert_eq!(workload(FILE, "", "faults: none").unwrap().system.nodes, 3);
     let grudge = fault("partition: { grudge: { any of proxy: all of store } }");
     assert_eq!(workload(FILE, "nodes: 10", &grudge).unwrap().system.node_names().len(), 13);
 }

@@ -5,7 +5,7 @@ use clap::{Args, CommandFactory};
 use faultline_base::console::{Screen, out};
 use faultline_results::reference::{Entry, entries, lookup};
 use faultline_results::report::table;
-use faultline_spec::yaml::suggest;
+use faultline_spec::yaml::nearest;
 
 use super::{Cli, Exit, usage};
 
@@ -28,12 +28,12 @@ pub(super) fn explain(arguments: &ExplainArguments) -> Exit {
     if !found.is_empty() {
         return Ok(ExitCode::Valid);
     }
-    let known: Vec<_> = entries.iter().map(|(_, entry)| entry.name.as_str()).collect();
-    let mut hint = suggest(name, &known);
-    if !hint.contains("did you mean") {
-        hint = "; `faultline list` has all names".into();
-    }
-    Err(usage(format!("there is no `{name}`{hint}")))
+    let known = entries.iter().map(|(_, entry)| entry.name.as_str());
+    let hint = match nearest(name, known) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => "`faultline list` has all names".into(),
+    };
+    Err(usage(format!("there is no `{name}`; {hint}")))
 }
 
 fn commands() -> Vec<(&'static str, Entry)> {

@@ -17,11 +17,14 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         .map(|(_, candidate)| candidate)
 }
 
-/// Suggests a known word in place of an unknown one, or lists all known words.
+/// Suggests a known word in place of an unknown one. It also lists all known words, because the
+/// nearest one may mean something else entirely: `mode` for `node`.
 pub fn suggest(word: &str, known: &[&str]) -> String {
+    let all = known.join(", ");
     match nearest(word, known.iter().copied()) {
-        Some(near) => format!("; did you mean `{near}`?"),
+        Some(near) if known.len() == 1 => format!("; did you mean `{near}`?"),
+        Some(near) => format!("; did you mean `{near}`? Expected one of {all}"),
         None if known.is_empty() => String::new(),
-        None => format!("; expected one of {}", known.join(", ")),
+        None => format!("; expected one of {all}"),
     }
 }

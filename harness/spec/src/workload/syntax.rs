@@ -1,16 +1,19 @@
-//! The short forms of a workload, such as `system: etcd` and `{ at: 2s, for: 3s, kill: leader }`.
+//! The short forms of a workload, such as `system: etcd` and `{ at: 2s, for: 3s, kill: leader }`,
+//! and the examples that its errors show.
 //!
-//! They are rewritten to the long forms as soon as the YAML is read. So the types, the validation,
-//! `draw`, `--set` and the shrinker know only the long forms.
+//! Short forms are rewritten as soon as the YAML is read. So the types, the validation, `draw`,
+//! `--set` and the shrinker know only the long forms.
 
 mod schema;
 
 use serde_yaml::Value;
 
 pub use self::schema::allow_short_forms;
-use super::Fault;
-use crate::yaml::{DRAW, Problem, Segment, Syntax, Tree, entry};
+use super::{Fault, fault_schema};
+use crate::yaml::{DRAW, Examples, Problem, Segment, Syntax, Tree, entry, in_line};
 
+/// The examples of all places but the faults, which have theirs in the schema.
+const EXAMPLES: Examples = Examples(include_str!("syntax/examples.txt"));
 /// The keys of a rule or a step that have a list of faults.
 const FAULT_LISTS: [&str; 3] = [ALL_OF, "one_of", "inject"];
 /// The list that the single fault of a rule or a step stands for.
@@ -41,6 +44,16 @@ impl Syntax for WorkloadSyntax {
         } else {
             None
         }
+    }
+
+    fn short_keys(&self, path: &[Segment]) -> &'static [&'static str] {
+        if self.0.at(path) == Some(Part::Rule) { &Fault::KINDS } else { &[] }
+    }
+
+    fn example(&self, path: &[Segment]) -> Option<String> {
+        let Some(Part::Parameters(kind)) = self.0.at(path) else { return EXAMPLES.find(path) };
+        let parameters = in_line(&fault_schema()["properties"][kind]["examples"][0]);
+        Some(format!("{kind}: {parameters}"))
     }
 }
 
@@ -118,6 +131,11 @@ impl Part {
             }
             _ => None,
         }
+    }
+
+    /// Returns the part at a path below this one.
+    fn at(self, path: &[Segment]) -> Option<Self> {
+        path.iter().try_fold(self, Self::child)
     }
 
     fn child(self, segment: &Segment) -> Option<Self> {

@@ -299,6 +299,12 @@ impl<'de> Deserialize<'de> for SystemKind {
         match name.as_str() {
             "raft" => return Ok(Self::Raft),
             "maelstrom" => return Ok(Self::Maelstrom),
+            _ if name.contains(['/', '.']) => {
+                return Err(de::Error::custom(format!(
+                    "`{name}` is no built-in system: describe your own in a system file, and name \
+                     that, as in `system: system.yaml`"
+                )));
+            }
             _ => {}
         }
         BuiltIn::find(&name).map(Self::BuiltIn).ok_or_else(|| {

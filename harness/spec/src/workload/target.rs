@@ -325,7 +325,7 @@ mod tests {
             Target::Node(name.into()).problems(&Layout { nodes, roles: Vec::new() }).concat()
         };
         assert_eq!(problem("n4", &["n1", "n2"]), "there is no node n4: the nodes are n1 to n2");
-        assert!(problem("laeder", &["n1"]).ends_with("did you mean `leader`?"));
+        assert!(problem("laeder", &["n1"]).contains("did you mean `leader`?"));
         assert!(problem("db-9", &["db-1", "db-2"]).starts_with("unknown target `db-9`; did you"));
         assert_eq!(problem("db-1", &["db-1"]), "");
     }
@@ -339,7 +339,7 @@ mod tests {
             ("leader of k0", ""),
             ("minority of db", ""),
             ("minority of proxy", "a role of fewer than 3 nodes has no minority"),
-            ("any of prxy", "unknown role `prxy`; did you mean `proxy`?"),
+            ("any of prxy", "unknown role `prxy`; did you mean `proxy`? Expected one of proxy, db"),
             ("db", "`db` is a role: write `all of db` or `any of db`"),
         ] {
             let target = Target::parse(written).unwrap();

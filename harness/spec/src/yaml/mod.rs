@@ -1,8 +1,10 @@
 //! Reads YAML files: workloads and system files. Every error has its line and column and, where
-//! possible, the nearest valid word.
+//! possible, the valid words and an example.
 
 mod diagnostics;
 mod draw;
+mod examples;
+mod explanation;
 mod kind;
 mod secret_setting;
 mod setting;
@@ -26,6 +28,8 @@ use serde_path_to_error::Segment as PathSegment;
 pub use self::diagnostics::{Diagnostic, Diagnostics};
 pub(crate) use self::draw::DRAW;
 pub use self::draw::{Drawn, allow_draws, words};
+pub use self::examples::Examples;
+use self::explanation::Rejection;
 pub use self::kind::FileKind;
 pub use self::secret_setting::conceal_command;
 use self::secret_setting::{Secrets, conceal};
@@ -208,7 +212,7 @@ fn parse_and_edit<T: DeserializeOwned>(
 
     // Secrets are put back only now, so that the text to be stored has references in their place.
     let secrets = if is_workload { secret_setting::reveal(&mut file) } else { Vec::new() };
-    let value = deserialise(file, &map).map_err(failed)?;
+    let value = deserialise(syntax, file, &map).map_err(failed)?;
     Ok(Parsed { value, map, text, drawn, secrets })
 }
 
@@ -217,6 +221,7 @@ const QUOTED_MAX: usize = 100;
 
 /// Reads a value from a file. A number in quotes is a number where one is wanted.
 fn deserialise<T: DeserializeOwned>(
+    syntax: &dyn Syntax,
     mut file: serde_yaml::Value,
     map: &Node,
 ) -> Result<T, (Place, String)> {
@@ -231,7 +236,7 @@ fn deserialise<T: DeserializeOwned>(
         let message = error.inner().to_string();
         let may_be_quoted = message.starts_with("invalid type: string") && quoted < QUOTED_MAX;
         if !may_be_quoted || !unquote(&mut file, &path) {
-            return Err(explain(&plain(&message), &path, map));
+            return Err(Rejection { syntax, map, path: &path }.explain(&message));
         }
         quoted += 1;
     }
@@ -256,67 +261,6 @@ fn segment(segment: &PathSegment) -> Option<Segment> {
         PathSegment::Map { key } => Some(Segment::Key(key.clone())),
         PathSegment::Enum { .. } | PathSegment::Unknown => None,
     }
-}
-
-/// Replaces the names of Rust types in a serde message by plain words.
-fn plain(message: &str) -> String {
-    let Some((before, expected)) = message.rsplit_once("expected ") else {
-        return message.to_string();
-    };
-    let expected = match expected {
-        "u32" | "u64" | "usize" => "a whole number",
-        "u16" => "a whole number up to 65535",
-        "a sequence" => "a list",
-        "a map" => "a mapping",
-        "a string" => "a string (write it in quotes)",
-        "a Value::Tagged enum" => "a word",
-        _ if expected.starts_with("struct ") => "a mapping",
-        expected => expected,
-    };
-    format!("{before}expected {expected}")
-}
-
-/// Converts a serde error into our own message, with the position of the wrong word and the nearest
-/// valid one.
-fn explain(message: &str, path: &[Segment], map: &Node) -> (Place, String) {
-    // Serde puts words in backticks: first the wrong one, then those that it expected.
-    let words: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
-    let [word, known @ ..] = words.as_slice() else {
-        return (map.at(path).place, message.to_string());
-    };
-    let within = section(path, word);
-    if message.starts_with("unknown field") {
-        let place = map.at(&within).key(word).unwrap_or_else(|| map.at(&within).place);
-        let location = in_section(&within);
-        let hint = suggest(word, known);
-        return (place, format!("unknown key `{word}`{location}{hint}"));
-    }
-    if message.starts_with("missing field") {
-        return (map.at(path).place, format!("missing key `{word}`{}", in_section(path)));
-    }
-    if message.starts_with("unknown variant") || message.starts_with("unknown target") {
-        let what =
-            if message.starts_with("unknown target") { "unknown target" } else { "unknown value" };
-        return (map.at(path).place, format!("{what} `{word}`{}", suggest(word, known)));
-    }
-    (map.at(path).place, message.to_string())
-}
-
-/// Returns the path of the mapping that contains a key. An error about a key may have the key
-/// itself at the end of its path.
-fn section(path: &[Segment], word: &str) -> Vec<Segment> {
-    match path.split_last() {
-        Some((Segment::Key(key), rest)) if key == word => rest.to_vec(),
-        _ => path.to_vec(),
-    }
-}
-
-fn in_section(path: &[Segment]) -> String {
-    let name = path.iter().rev().find_map(|segment| match segment {
-        Segment::Key(key) => Some(key),
-        Segment::Index(_) => None,
-    });
-    name.map_or_else(String::new, |name| format!(" in `{name}`"))
 }
 
 #[cfg(test)]

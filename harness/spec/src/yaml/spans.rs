@@ -54,6 +54,15 @@ pub enum Segment {
     Index(usize),
 }
 
+impl Segment {
+    pub(super) fn key(&self) -> Option<&str> {
+        match self {
+            Self::Key(key) => Some(key),
+            Self::Index(_) => None,
+        }
+    }
+}
+
 impl From<&str> for Segment {
     fn from(key: &str) -> Self {
         Self::Key(key.to_string())
@@ -132,6 +141,10 @@ impl Node {
     /// Returns a single value.
     pub(super) fn scalar(place: Place) -> Self {
         Self { place, content: Content::Scalar }
+    }
+
+    pub(super) fn is_scalar(&self) -> bool {
+        matches!(self.content, Content::Scalar)
     }
 
     /// Returns the node at a path, or the deepest existing node on the way there.
@@ -273,7 +286,12 @@ fn mapping(events: &mut Events<'_>, depth: usize) -> Result<Content, Problem> {
         let key = match event {
             Event::MappingEnd => break,
             Event::Scalar(key, ..) => key.to_string(),
-            _ => return Err(Problem { place, message: "a key must be a plain word".to_string() }),
+            // YAML reads `{{ name }}` as a mapping whose key is a mapping.
+            _ => {
+                let message = "a key must be a plain word; write a template in quotes, as in \
+                               \"{{ node.name }}\"";
+                return Err(Problem { place, message: message.into() });
+            }
         };
         if let Some((_, first, _)) = entries.iter().find(|(name, ..)| *name == key) {
             let message = format!("duplicate key `{key}` (first on line {})", first.line);

@@ -10,6 +10,7 @@ mod problems;
 mod released;
 mod roles;
 mod search;
+mod syntax;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,7 @@ pub(crate) use self::existing::ExistingNode;
 pub(crate) use self::node::{NodeSpec, StartOrder, Tmp};
 use self::roles::Roles;
 pub use self::search::{SearchRules, Snapshots};
+pub(crate) use self::syntax::SystemSyntax;
 use super::clients::{self, ClientSpec};
 use super::hooks::Hook;
 use super::invariants::StatusRules;
@@ -324,7 +326,7 @@ impl SystemFile {
 
     /// Parses the text of a system file. `path` is used in messages.
     fn parse(path: &Path, text: &str, directory: PathBuf) -> Result<Self, Diagnostics> {
-        let (mut file, map): (Self, _) = yaml::parse(path, text)?;
+        let (mut file, map): (Self, _) = yaml::parse_as(&SystemSyntax, path, text)?;
         if let Some(base) = &file.extends {
             let completed = extends::completed(text, base).map_err(|message| {
                 let place = Some(map.at(&["extends".into()]).place);

@@ -372,7 +372,7 @@ mod tests {
         let check = |yaml: &str, expected: &str| {
             let value: serde_yaml::Value = serde_yaml::from_str(yaml).unwrap();
             let error = serde_path_to_error::deserialize::<_, Asked<Rules>>(value).unwrap_err();
-            assert_eq!(error.to_string(), expected, "{yaml}");
+            assert!(error.to_string().starts_with(expected), "{yaml}: {error}");
         };
         let keys = "expected one of `http`, `command`, `exec`, `tcp`, `log`, `when`";
         check("{ htpp: {} }", &format!("unknown field `htpp`, {keys}"));

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::{Errors, FaultSpec, Harm, Requirement};
 use crate::capability::Capability;
 use crate::workload::{Target, units};
+use crate::yaml::schema_of;
 
 /// A network partition.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -156,7 +157,8 @@ impl Partition {
         let nodes = errors.nodes();
         match &self.cut {
             Cut::Isolate(node) => {
-                let message = "`isolate` takes a single node; use `shape` or `grudge` for several";
+                let message = "`isolate` takes a single node; for several, use `shape` or a \
+                               grudge, as in `partition: { grudge: { n1: [n2, n3] } }`";
                 errors.require(node.is_one(), &[], message);
                 let message = "a partition needs at least 2 nodes, or `clients: true`";
                 errors.require(nodes >= 2 || self.clients, &[], message);
@@ -280,6 +282,13 @@ pub enum Shape {
 }
 
 impl Shape {
+    /// Returns the names of all shapes in workloads.
+    pub fn names() -> Vec<String> {
+        let schema = schema_of::<Self>();
+        let shapes = schema["oneOf"].as_array().into_iter().flatten();
+        shapes.filter_map(|shape| shape["const"].as_str()).map(String::from).collect()
+    }
+
     /// Returns the minimum cluster size for which the shape makes sense.
     pub(crate) fn nodes_min(self) -> u32 {
         match self {

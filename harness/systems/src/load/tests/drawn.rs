@@ -77,7 +77,8 @@ fn settings_replace_values_and_are_checked_like_the_file() {
         let caret = " ".repeat("  --set ".len() + column - 1);
         assert_eq!(error, format!("w.yaml: {expected}\n  --set {text}\n{caret}^"));
     };
-    wrong("clients.raet=9/s", "unknown key `raet` in `clients`; did you mean `rate`?", 9);
+    let keys = "expected one of time, versions (example: `staleness: { time: 2s, versions: 10 }`)";
+    wrong("expect.staleness.old=1s", &format!("unknown key `old` in `staleness`; {keys}"), 18);
     wrong("clients.rate=9", "`9` is not a rate; write 500/s", 14);
     wrong("clients.count=0", "at least one client is needed", 15);
     wrong("duration.length=9", "`duration` is a value and has no keys", 10);

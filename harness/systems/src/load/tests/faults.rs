@@ -100,7 +100,8 @@ fn invalid_targets_and_process_faults_are_rejected() {
         ),
         (
             "partition: { isolate: minority }",
-            "17:20: `isolate` takes a single node; use `shape` or `grudge` for several",
+            "17:20: `isolate` takes a single node; for several, use `shape` or a grudge, as in \
+             `partition: { grudge: { n1: [n2, n3] } }`",
         ),
         ("transfer: { to: majority }", "17:25: the target must be a single node"),
         (

@@ -1,6 +1,7 @@
 //! Tests of what a workload may say, and of the messages. Each puts an error into a valid workload.
 
 mod drawn;
+mod examples;
 mod faults;
 mod maelstrom;
 mod sections;
@@ -47,12 +48,18 @@ fn read(text: &str) -> Result<Workload, Diagnostics> {
 }
 
 /// Replaces `old` by `new` in the valid workload, and expects an error whose first line is
-/// `expected`, which begins with `line:column: `.
+/// `expected`, which begins with `line:column: `. It leaves out the list after a suggestion, and
+/// the example, which `examples.rs` tests.
 fn check(old: &str, new: &str, expected: &str) {
     assert!(GOOD.contains(old), "{old}");
     let error = read(&GOOD.replacen(old, new, 1)).expect_err(new);
     let first = error.to_string().lines().next().unwrap_or_default().to_string();
-    assert_eq!(first, format!("w.yaml:{expected}"), "{new}");
+    assert_eq!(without_hints(&first), format!("w.yaml:{expected}"), "{new}");
+}
+
+fn without_hints(message: &str) -> &str {
+    let ends = [" Expected one of ", " (example: "].into_iter().filter_map(|it| message.find(it));
+    &message[..ends.min().unwrap_or(message.len())]
 }
 
 #[test]

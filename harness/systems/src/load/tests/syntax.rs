@@ -78,9 +78,9 @@ fn character_that_looks_like_a_blank_is_named() {
         "; line 11 has a no-break space, U+00A0, in column 10, where a plain space is needed";
     let expected = format!("12:1: simple key expect ':'{place}");
     check("duration: 30s", "duration:\u{a0}30s", &expected);
-    let unknown = "9:3: unknown key `\\u200bkeys` in `workload`; did you mean `keys`?";
     let place = "; line 9 has U+200B, in column 3, where a plain space is needed";
-    check("  keys: 8", "  \u{200b}keys: 8", &format!("{unknown}{place}"));
+    let error = read(&GOOD.replace("keys: 8", "\u{200b}keys: 8")).unwrap_err().to_string();
+    assert!(error.contains("9:3: unknown key `\\u200bkeys`") && error.contains(place), "{error}");
     // In a comment it may stand.
     let expected = "11:11: `30x` is not a duration; write 500ms, 1.5s or 2m";
     check("duration: 30s", "duration: 30x # 30\u{a0}s", expected);

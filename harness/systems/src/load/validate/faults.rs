@@ -5,7 +5,7 @@ use std::time::Duration;
 use checker::history::Access;
 use faultline_spec::workload::{
     Behind, CaughtUp, Choice, Fault, FaultRule, FileEvent, FilePattern, Lasts, REST, RuleStep,
-    Served, TIMES_MAX, Target, Trigger, When, duration_words,
+    Served, Shape, TIMES_MAX, Target, Trigger, When, duration_words, is_node_name,
 };
 use faultline_spec::yaml::Segment;
 
@@ -187,6 +187,7 @@ impl Validation<'_> {
                     if *target == Target::Clients => {}
                 // `partition` validates both sides of each grudge, at their own positions.
                 Fault::Partition(_) if key == "grudge" => self.key_leader(&at, target),
+                Fault::Partition(_) if is_free_word(target) => self.node_or_shape(&at, target),
                 _ => self.target(&at, target),
             }
         }
@@ -208,6 +209,14 @@ impl Validation<'_> {
         self.key_leader(path, target);
     }
 
+    /// Validates the word in `partition: WORD`, which may be meant as a shape.
+    fn node_or_shape(&mut self, path: &[Segment], target: &Target) {
+        for message in target.problems(&self.workload.system.layout()) {
+            let shapes = Shape::names().join(", ");
+            self.require(false, path, format!("{message}; the shapes of a partition are {shapes}"));
+        }
+    }
+
     fn key_leader(&mut self, path: &[Segment], target: &Target) {
         let Target::LeaderOf(key) = target else { return };
         let file = SystemFile::of(&self.workload.system).filter(|it| !it.is_existing_cluster());
@@ -220,4 +229,9 @@ impl Validation<'_> {
         let message = format!("there is no key {key}: the last is k{}", work.keys.max(1) - 1);
         self.require(work.suite().is_some() || work.key_names().contains(key), path, message);
     }
+}
+
+/// Whether a target is any other word than a role such as `leader`, or a name such as `n1`.
+fn is_free_word(target: &Target) -> bool {
+    matches!(target, Target::Node(name) if !is_node_name(name))
 }

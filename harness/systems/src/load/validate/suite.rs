@@ -1,7 +1,7 @@
 //! Validates `kind: commands`, and the key that only it may leave out.
 
-use faultline_spec::workload::{Fault, Names, ObjectKind, Suite};
-use faultline_spec::yaml::{Segment, suggest};
+use faultline_spec::workload::{Fault, Names, ObjectKind, Suite, WorkloadSyntax};
+use faultline_spec::yaml::{Segment, Syntax, suggest};
 
 use super::Validation;
 use crate::system_file::file::SystemFile;
@@ -12,7 +12,8 @@ impl Validation<'_> {
         let map = self.map;
         let has = |section, key| map.key_at(&[section, key]).is_some();
         if workload.workload.kind != ObjectKind::Commands {
-            let message = "missing key `rate` in `clients`";
+            let hint = WorkloadSyntax::FILE.hint(&path!["clients"]);
+            let message = format!("missing key `rate` in `clients`{hint}");
             return self.require(has("clients", "rate"), &path!["clients"], message);
         }
         for (section, key) in [("workload", "keys"), ("workload", "mix"), ("expect", "notices")] {

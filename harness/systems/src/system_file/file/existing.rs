@@ -250,7 +250,7 @@ clients:
             ),
         ] {
             let error = read(&text.replace(right, misspelt)).unwrap_err().to_string();
-            assert_eq!(error.lines().next(), Some(expected));
+            assert!(error.starts_with(expected), "{error}");
         }
     }
 }

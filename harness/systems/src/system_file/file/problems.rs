@@ -112,7 +112,7 @@ impl SystemFile {
             return None;
         }
         let message = "set `leads` to the condition under which the response means that the node \
-                       is the leader";
+                       is the leader, as in `leads: body.role == 'leader'`";
         Some((vec!["leader"], message.into()))
     }
 }

@@ -1,12 +1,13 @@
 //! Finds the errors in the section `roles`.
 
 use faultline_spec::workload::{ROLE_NODES_MAX, Target, VOTERS_MAX};
-use faultline_spec::yaml::suggest;
+use faultline_spec::yaml::{Syntax, suggest};
 
 use super::{RoleSpec, SystemFile};
 
 /// The longest name of a role or of one of its nodes.
 const NAME_BYTES_MAX: usize = 60;
+use crate::system_file::file::SystemSyntax;
 
 /// The path of a key, and what is wrong with it.
 type Problem<'a> = (Vec<&'a str>, String);
@@ -16,7 +17,8 @@ impl SystemFile {
     pub(in super::super) fn problems_with_roles(&self) -> Vec<Problem<'_>> {
         if self.roles.is_empty() {
             if self.ready.is_none() {
-                return vec![(Vec::new(), "missing key `ready`".into())];
+                let hint = SystemSyntax.hint(&["ready".into()]);
+                return vec![(Vec::new(), format!("missing key `ready`{hint}"))];
             }
             return Vec::new();
         }

@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Serde, Value as Item, ValueKind};
-use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
+use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, context};
 use serde_json::Value;
 
 /// The work that one evaluation may do, in minijinja's unit: about one instruction or 64 bytes.
@@ -21,7 +21,14 @@ pub(super) static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(||
     // The line end of a request to a line protocol is part of it.
     let syntax = SyntaxConfig::builder().keep_trailing_newline(true).build();
     environment.set_syntax(syntax.expect("the usual marks are well-formed"));
-    environment.set_formatter(|output, _, value| Ok(output.write_str(&filled_in(value)?)?));
+    environment.set_formatter(|output, _, value| {
+        // Only the result of an `if` without `else` arrives here undefined. The engine has rejected
+        // a missing name or field before.
+        if value.is_undefined() {
+            return Ok(());
+        }
+        Ok(output.write_str(&filled_in(value)?)?)
+    });
     environment
         .add_filter("base64", |value: &Item| Ok::<_, Error>(STANDARD.encode(filled_in(value)?)));
     environment.add_filter("unbase64", unbase64);
@@ -33,6 +40,13 @@ pub(super) static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(||
     });
     environment
 });
+
+/// Whether a value is the result of an `if` without `else` whose condition is false. Only rendering
+/// distinguishes it from a missing name or field.
+pub(super) fn is_omitted(value: &Item) -> bool {
+    value.is_undefined()
+        && ENVIRONMENT.render_str("{{ value }}", context! { value => value.clone() }).is_ok()
+}
 
 /// Formats a value for insertion into a text. Fails for *none*, which has no spelling that every
 /// system understands. Many would store `null` as a value, and then fail a check because of it.

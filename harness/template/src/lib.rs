@@ -19,6 +19,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, LazyLock};
 
+use faultline_base::console::suggest;
 use faultline_base::schema;
 use minijinja::value::{Value as Item, ValueKind};
 use minijinja::{Environment, ErrorKind, context};
@@ -32,9 +33,9 @@ pub use self::data::plain;
 use self::data::{DATA_ENVIRONMENT, FUNCTIONS};
 pub use self::data::{key_of, to_item, to_json};
 pub use self::kept::Kept;
-use self::language::{ENVIRONMENT, invalid};
-use self::scope::NAMES;
+use self::language::{ENVIRONMENT, invalid, is_omitted};
 pub use self::scope::Scope;
+use self::scope::{LANGUAGE_NAMES, NAMES};
 use self::tokens::depth;
 use self::tokens::variables::Variables;
 
@@ -81,7 +82,7 @@ impl Template {
             .map_err(|error| describe("template", source, &error, None))?;
         let variables = Variables::of_template(source)
             .map_err(|error| describe("template", source, &error, None))?;
-        check_names(source, &variables, &NAMES)?;
+        check_names(source, &variables, &[&NAMES[..], &LANGUAGE_NAMES].concat())?;
         for code in CODE.find_iter(source) {
             check_filters(&ENVIRONMENT, source, code.as_str())?;
         }
@@ -103,7 +104,7 @@ impl Template {
         let template =
             environment.get_template(TEMPLATE_NAME).expect("it was added when it was compiled");
         template.render(scope.item()).map_err(|error| {
-            let missing = scope.missing_field(self.variables.paths.clone());
+            let missing = scope.missing(&self.variables);
             describe("template", &self.source, &error, missing)
         })
     }
@@ -183,7 +184,7 @@ pub struct Expression {
 impl Expression {
     /// Compiles an expression. An error means that the file is invalid.
     pub fn parse(source: &str) -> Result<Self, String> {
-        Self::parse_with(source, &NAMES)
+        Self::parse_with(source, &[&NAMES[..], &LANGUAGE_NAMES].concat())
     }
 
     /// Compiles an expression that can use these names.
@@ -274,7 +275,7 @@ impl Expression {
     /// Returns the value. A missing field or an undefined name is an error.
     pub fn evaluate(&self, scope: &Scope) -> Result<Value, String> {
         let value = self.eval(scope.item()).map_err(|error| {
-            let missing = scope.missing_field(self.variables.paths.clone());
+            let missing = scope.missing(&self.variables);
             describe("expression", &self.source, &error, missing)
         })?;
         serde_json::to_value(&value).map_err(|error| format!("`{}`: {error}", self.source))
@@ -294,10 +295,20 @@ impl Expression {
         self.eval(scope.item()).is_ok_and(|value| value.is_true())
     }
 
+    /// Returns the value of `{{ expression }}`, in which an `if` needs no `else`.
+    fn evaluate_in_braces(&self, scope: &Scope) -> Result<Value, String> {
+        let value = self.evaluate(scope);
+        if value.is_err() && self.compiled.eval(scope.item()).is_ok_and(|item| is_omitted(&item)) {
+            return Ok("".into());
+        }
+        value
+    }
+
     /// Evaluates the expression. An undefined or invalid result is an error.
     fn eval(&self, names: Item) -> Result<Item, Error> {
         let value = self.compiled.eval(names)?;
         match value.kind() {
+            _ if is_omitted(&value) => Err(invalid("its `if` needs an `else`".into())),
             ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
             ValueKind::Invalid => Err(invalid("not a value".into())),
             _ => Ok(value),
@@ -374,7 +385,7 @@ impl JsonTemplate {
         Ok(match self {
             Self::Constant(value) => value.clone(),
             Self::Text(template) => Value::String(template.render(scope)?),
-            Self::Native(expression) => expression.evaluate(scope)?,
+            Self::Native(expression) => expression.evaluate_in_braces(scope)?,
             Self::List(items) => {
                 items.iter().map(|item| item.render(scope)).collect::<Result<_, _>>()?
             }
@@ -409,10 +420,10 @@ fn pattern(pattern: &str) -> Regex {
 
 /// Checks that all names exist somewhere.
 fn check_names(source: &str, used: &Variables, names: &[&str]) -> Result<(), String> {
-    match used.names().filter(|name| !names.contains(name)).min() {
-        Some(name) => Err(format!("there is no name `{name}` for `{source}`{}", hint(name, names))),
-        None => Ok(()),
-    }
+    let Some(name) = used.names().filter(|name| !names.contains(name)).min() else { return Ok(()) };
+    let mut variables = names.to_vec();
+    variables.retain(|known| !LANGUAGE_NAMES.contains(known));
+    Err(format!("there is no name `{name}` for `{source}`{}", suggest(name, &variables)))
 }
 
 /// Checks that all filters exist. (The template engine itself would complain when it uses one.)
@@ -437,7 +448,7 @@ pub fn hint(name: &str, names: &[&str]) -> String {
     near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"))
 }
 
-/// Describes an error. `missing` says which field is missing, if one is.
+/// Describes an error. `missing` says which name or field is missing, if one is.
 fn describe(what: &str, source: &str, error: &Error, missing: Option<String>) -> String {
     let reason = match (error.kind(), error.detail()) {
         (ErrorKind::UndefinedError, _) if let Some(missing) = missing => missing,

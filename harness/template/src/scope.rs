@@ -10,10 +10,11 @@ use serde_json::Value;
 
 use super::Kept;
 use super::language::text_of;
+use super::tokens::variables::Variables;
 
-/// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
-/// of the file.
-pub(super) const NAMES: [&str; 50] = [
+/// Every variable that templates and expressions can use somewhere, so that a misspelt one is an
+/// error of the file.
+pub(super) const NAMES: [&str; 39] = [
     // Everywhere.
     "node",
     "nodes",
@@ -59,8 +60,11 @@ pub(super) const NAMES: [&str; 50] = [
     "steps",
     "operation",
     "argument",
-    "process", //
-    // Functions and words of the template language.
+    "process",
+];
+
+/// The functions and words of the template language.
+pub(super) const LANGUAGE_NAMES: [&str; 11] = [
     "range",
     "dict",
     "namespace",
@@ -123,6 +127,19 @@ impl Scope {
             |text: &str| faultline_base::sanitize::shortened_within(text.trim(), SUMMARY_CHARS_MAX);
         let parts = parts.filter_map(|name| Some(format!("{name} {}", short(&self.shown(name)?))));
         parts.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Says which field or name is missing for a template or an expression that uses these.
+    pub(super) fn missing(&self, used: &Variables) -> Option<String> {
+        self.missing_field(used.paths.clone()).or_else(|| self.missing_name(used))
+    }
+
+    /// Says which variable exists only in other places of the file.
+    fn missing_name(&self, used: &Variables) -> Option<String> {
+        let known: Vec<_> = self.0.keys().copied().collect();
+        let name =
+            used.names().filter(|name| NAMES.contains(name) && !known.contains(name)).min()?;
+        Some(format!("there is no name `{name}` here{}", suggest(name, &known)))
     }
 
     /// Says which of these paths, such as `node.address`, has a field that is missing.

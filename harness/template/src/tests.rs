@@ -29,13 +29,36 @@ fn errors_are_reported_when_the_file_is_read() {
     let wrong = |yaml: &str| serde_yaml::from_str::<Template>(yaml).unwrap_err().to_string();
     assert!(wrong("'{{ key'").contains("the template `{{ key`: "), "{}", wrong("'{{ key'"));
     let misspelt = "there is no name `nod` for `{{ nod.name }}`; did you mean `node`?";
-    assert_eq!(wrong("'{{ nod.name }}'"), misspelt);
+    assert!(wrong("'{{ nod.name }}'").starts_with(misspelt));
     let filter = "there is no filter `bsae64` for `{{ key | bsae64 }}`";
     assert_eq!(wrong("'{{ key | bsae64 }}'"), filter);
     assert!(Expression::parse("body.a|itn").unwrap_err().contains("no filter `itn`"));
     assert!(Template::parse("a|b {{ 'a|b' ~ key|base64 }} c|d").is_ok());
     assert!(Expression::parse("status ==").unwrap_err().contains("the expression `status ==`"));
     assert!(Expression::parse("staus == 200").unwrap_err().contains("did you mean `status`"));
+}
+
+#[test]
+fn if_without_else_renders_as_nothing() {
+    let render = |text: &str| Template::parse(text).unwrap().render(&scope());
+    let peers = "{% for n in nodes %}{{ n.name }}{{ ',' if not loop.last }}{% endfor %}";
+    assert_eq!(render(peers).unwrap(), "n1,n2");
+    let json = |text: &str| JsonTemplate::parse(text.into()).unwrap().render(&scope());
+    assert_eq!(json("{{ key if value > 9 }}"), Ok(json!("")));
+    assert_eq!(json("{{ value if key }}"), Ok(json!(5)));
+
+    for wrong in ["{{ old }}", "{{ old if key }}", "{{ nodes[0].port if key }}", "{{ nodes[5] }}"] {
+        assert!(render(wrong).is_err() && json(wrong).is_err(), "{wrong}");
+    }
+    assert!(evaluate("key if value > 9", &scope()).unwrap_err().ends_with("needs an `else`"));
+}
+
+#[test]
+fn unknown_name_is_reported_with_the_known_ones() {
+    let nowhere = Expression::parse("json.leading").unwrap_err();
+    assert!(nowhere.contains("status, body, text") && !nowhere.contains("super"), "{nowhere}");
+    let elsewhere = evaluate("status", &scope()).unwrap_err();
+    assert!(elsewhere.ends_with("no name `status` here; expected one of key, nodes, value"));
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn children(form: &Value) -> Vec<(Segment, &Value)> {
 }
 
 fn is_collection(form: &Value) -> bool {
-    let kind = form["type"].get(0).unwrap_or(&form["type"]);
+    let kind = form["type"].get(0).unwrap_or_else(|| &form["type"]);
     kind == "object" || kind == "array"
 }
 

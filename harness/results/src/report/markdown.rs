@@ -100,7 +100,7 @@ fn heading(info: &RunInfo, run_verdict: &RunVerdict) -> String {
 /// Returns the form of a run for a job summary, which has only the first proof.
 fn short(info: &RunInfo, run_verdict: &RunVerdict) -> String {
     let story = Story::of(run_verdict, &info.nodes);
-    let mut text = heading(info, run_verdict) + &totals(Some(info), run_verdict) + "\n";
+    let mut text = heading(info, run_verdict) + &totals(run_verdict) + "\n";
     text += &(shortened(incidents(&story), INCIDENTS_BYTES_MAX) + &entries(&story));
     text.extend(story.entries.first().map(|first| proof(first.proof, first.class)));
     text

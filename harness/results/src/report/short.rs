@@ -223,7 +223,7 @@ fn closing(
     let labelled = |label: &str, text: &str| format!("{label:LABEL_CHARS$}{text}");
     let prose =
         |label, text: &str| wrapped(&labelled(label, text), LABEL_CHARS, remark_lines, screen);
-    let mut text = format!("\n{}", wrapped(&totals(info, verdict), 0, 2, screen));
+    let mut text = format!("\n{}", wrapped(&totals(verdict), 0, 2, screen));
     text += &headline(verdict, remark_lines.max(2), screen);
     text.extend(remarks(verdict).map(|(label, remark)| prose(label, &remark)));
     // These are copied, so only the terminal may wrap them.
@@ -251,14 +251,13 @@ fn headline(verdict: &RunVerdict, lines_max: usize, screen: &Screen) -> String {
 }
 
 /// Counts the checks and the operations.
-pub(super) fn totals(info: Option<&RunInfo>, verdict: &RunVerdict) -> String {
+pub(super) fn totals(verdict: &RunVerdict) -> String {
     let with = |result| skipped::counted(verdict).filter(|check| check.verdict == result).count();
     let mut text = format!("{} passed", counted(with(Verdict::Valid) as u64, "check"));
     let others = [
         (with(Verdict::Invalid), "failed"),
         (with(Verdict::Unknown), "unknown"),
         (verdict.skipped().count(), "left out"),
-        (info.map_or(0, |info| info.blind_checks.len()), "lack Raft traces"),
     ];
     for (count, what) in others {
         if count > 0 {
@@ -305,6 +304,15 @@ mod tests {
     fn each_verdict_has_its_incidents_and_its_next_step() {
         let verdicts = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown];
         insta::assert_snapshot!(verdicts.map(|it| shown(&with_incidents(it, 1), 100).0).concat());
+    }
+
+    #[test]
+    fn checks_that_need_raft_traces_are_not_mentioned() {
+        let screen = Screen { width: 100, height: None, colours: false };
+        let pass = run_verdict(Verdict::Valid);
+        let blind = RunInfo { blind_checks: vec!["vote-once".into()], ..info() };
+        let expected = short(Some(&info()), None, &pass, &screen);
+        assert_eq!(short(Some(&blind), None, &pass, &screen), expected);
     }
 
     #[test]

@@ -21,14 +21,13 @@ fn comparison(clause: &[Token<'_>], fields: &[Term]) -> Option<Comparison> {
     let texts: Vec<_> = clause.iter().map(|token| token.text).collect();
     let mut compared = Vec::new();
     let mut constants = Vec::new();
-    let mut is_direct = true;
+    let mut is_direct = has_operator(&texts) && !has_subscript(&texts);
     let mut rest = &texts[..];
     while let [first, ..] = rest {
         let mut length = 1;
         match rest {
-            ["fields", "[", index, "]", after @ ..] => {
+            ["fields", "[", index, "]", ..] => {
                 compared.push(fields.get(index.parse::<usize>().ok()?)?);
-                is_direct &= after.first() != Some(&"[");
                 length = 4;
             }
             ["-", digits, ..] if let Ok(number) = digits.parse::<i64>() => {
@@ -51,6 +50,20 @@ fn comparison(clause: &[Token<'_>], fields: &[Term]) -> Option<Comparison> {
         }
         _ => None,
     }
+}
+
+fn has_operator(clause: &[&str]) -> bool {
+    clause.iter().any(|text| OPERATORS.contains(text))
+}
+
+/// Whether a clause takes a part of a value, as `code[0]` and `['get', 'put'][kind]` do. Any other
+/// bracket begins a list, or belongs to the name of a field.
+fn has_subscript(clause: &[&str]) -> bool {
+    clause.windows(2).any(|pair| match pair {
+        ["fields" | "(" | "[" | "," | "not", _] => false,
+        [before, "["] => !OPERATORS.contains(before),
+        _ => false,
+    })
 }
 
 fn constant(token: &str) -> Option<Value> {

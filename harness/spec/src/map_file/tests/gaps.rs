@@ -77,6 +77,17 @@ fn constant_of_another_type_is_named() {
 }
 
 #[test]
+fn index_of_a_list_is_compared_with_nothing() {
+    let history = table("s", &["put,1,0", "get,1,1"]);
+    for rule in
+        ["node: \"['a', 'b'][s]\"", "node: \"('a', 'b')[s]\"", "info: \"['a', 'b'][s] == 'c'\""]
+    {
+        let warnings = warnings(&history, &map(rule));
+        assert!(!warnings.contains("never has this type"), "{warnings}");
+    }
+}
+
+#[test]
 fn refused_request_is_not_taken_for_a_mismatch() {
     let history = |status| table("did,s", &["put,1,,ok", status, "get,1,,ok"]);
     let map = map("fail: s == 'busy'\noperations: { cas: { mismatch: not did } }");

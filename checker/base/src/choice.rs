@@ -7,7 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::history::{History, Outcome, Recorded, Shape, ValueId, View, field_name};
 use crate::models::names::{canonical, own_name};
-use crate::models::{Family, Model};
+use crate::models::{Family, Model, appends_to_strings};
 use crate::options::CheckOptions;
 
 /// The model that the evidence points to.
@@ -20,7 +20,7 @@ pub struct Choice {
     pub assumption: Option<String>,
     /// A weaker model to which some evidence points. A violation must be one of it, too.
     pub rival: Option<Rival>,
-    /// The model of the operations alone, if it is stronger. It counts if this one is unknown.
+    /// A stronger model that fits the operations too. Its pass counts if this one is unknown.
     pub stronger: Option<Model>,
 }
 
@@ -73,6 +73,8 @@ impl Choice {
         match model {
             Model::Counter | Model::Set | Model::SetFull => choice.consider_convergence(history),
             Model::Lock | Model::Mutex => choice.consider_owners(history),
+            // A string may also be a list in a notation of the recorder, so only a pass counts.
+            Model::List if appends_to_strings(history) => choice.stronger = Some(Model::Kv),
             _ => {}
         }
         if matches!(choice.model, Model::BoundedStaleness | Model::Lease) {

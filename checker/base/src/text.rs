@@ -9,9 +9,13 @@ use crate::verdict::OperationReport;
 /// The most characters that are shown of an error.
 const ERROR_CHARS_MAX: usize = 400;
 
-/// Returns `1 leader` or `3 leaders`.
+/// Returns `1 leader`, `3 leaders` or `2 accesses`.
 pub fn counted(count: usize, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
+    match count {
+        1 => format!("1 {noun}"),
+        _ if noun.ends_with('s') => format!("{count} {noun}es"),
+        _ => format!("{count} {noun}s"),
+    }
 }
 
 /// Formats a time in seconds, to the millisecond.

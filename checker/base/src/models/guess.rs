@@ -60,6 +60,8 @@ impl Model {
                 let is_text = |id| matches!(values.shape(id), Shape::Nil | Shape::Text(_));
                 history.operations().iter().all(|operation| is_text(operation.value))
             }
+            // These append to lists.
+            Self::MonotonicReads | Self::SessionGuarantees => !appends_to_strings(history),
             Self::Counter | Self::CounterBounds | Self::EventualCounter => {
                 responses(history, "read").all(ValueId::is_scalar)
             }
@@ -98,6 +100,12 @@ fn of_transactions(history: &History) -> Option<Model> {
         (Model::RwRegister, &["w"]),
     ];
     models.into_iter().find(|(_, names)| has_step(names)).map(|(model, _)| model)
+}
+
+/// Whether something is appended, although reads return strings and not lists.
+pub(crate) fn appends_to_strings(history: &History) -> bool {
+    let is_string = |id| history.values().as_text(id).is_some();
+    history.function("append").is_some() && responses(history, "read").any(is_string)
 }
 
 /// Returns the results of all successful operations of a function.
@@ -168,6 +176,8 @@ append "b" "b""#,
 read [["r","x",null]] [["r","x",1]]"#,
             Model::RwRegister,
         );
+        check("write \"a\" null\nappend \"b\" null\nread null \"ab\"", Model::Kv);
+        check("write [] null\nappend \"b\" null\nread null [\"b\"]", Model::MonotonicReads);
         check("put 1 1\nget null 1", Model::Register);
         check("write 1 1\ndelete null null\nread null null", Model::Register);
         check("broadcast 1 1\nread null [1]", Model::SetFull);

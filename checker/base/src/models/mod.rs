@@ -24,6 +24,7 @@ use std::str::FromStr;
 
 use strum::EnumMessage;
 
+pub(crate) use self::guess::appends_to_strings;
 pub use self::initial::InitialValues;
 
 /// The model against which a history is checked.

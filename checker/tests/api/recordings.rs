@@ -152,6 +152,24 @@ fn all_times_have_the_unit_of_the_begin() {
 }
 
 #[test]
+fn duration_as_go_prints_it_has_its_own_unit() {
+    for (duration, end) in [
+        ("0s", 1_000_000_u64),
+        ("12ns", 1_000_012),
+        ("850.5µs", 1_850_500),
+        ("2.278ms", 3_278_000),
+        ("1h1m0.5s", 3_660_501_000_000),
+    ] {
+        for field in ["latency", "latency_ms"] {
+            let table = format!("op,start_ms,{field}\nread,1,{duration}\n");
+            check(table, &[&format!("0 read - null ok 1000000 {end}")]);
+        }
+    }
+    check_wrong("op,start,latency\nread,1766560000123,2.278ms\n", "`start_ns`");
+    check_wrong("op,start_ms,latency\nread,1,2.278m\n", "is not a time");
+}
+
+#[test]
 fn operations_that_touch_are_concurrent_and_stay_with_their_client() {
     let table = "client,op,value,start,end\nc1,write,1,10,20\nc1,write,2,20,30\nc2,read,1,20,25\nc1,read,2,40,50\n";
     let expected = [

@@ -34,8 +34,6 @@ const FILLERS: [&str; 12] = [
 /// is `start`, in milliseconds.
 pub(crate) fn without_unit(name: &str) -> (String, Option<Unit>) {
     let mut words = words(name);
-    let unit_of =
-        |word: &str| UNITS.iter().find(|(_, names)| names.contains(&word)).map(|(unit, _)| *unit);
     // A name of a single word, such as `s`, has no unit.
     let unit = match words.as_slice() {
         [_, .., last] => unit_of(last),
@@ -49,6 +47,10 @@ pub(crate) fn without_unit(name: &str) -> (String, Option<Unit>) {
     let kept: Vec<_> = words.iter().filter(|word| !FILLERS.contains(&word.as_str())).collect();
     let name = if kept.is_empty() { words.concat() } else { kept.into_iter().cloned().collect() };
     (name, unit)
+}
+
+fn unit_of(word: &str) -> Option<Unit> {
+    UNITS.iter().find(|(_, names)| names.contains(&word)).map(|(unit, _)| *unit)
 }
 
 /// Splits a name into words in lower case: `startTime_ms` is `start`, `time` and `ms`.
@@ -100,6 +102,21 @@ pub(crate) fn nanoseconds(value: &Value, unit: Unit) -> Result<Option<u64>, Stri
         return Ok(None);
     }
     Ok(Some(time))
+}
+
+/// Converts a time that states its own unit to nanoseconds. Go prints durations so: `850µs`,
+/// `2.278ms`, `1m0.5s`.
+pub(crate) fn with_own_unit(text: &str) -> Option<u64> {
+    const MINUTE: Unit = 60_000_000_000;
+    let number = text.trim_end_matches(char::is_alphabetic);
+    let unit = unit_of(&text[number.len()..])?;
+    let (hours, rest) = number.split_once('h').unwrap_or(("0", number));
+    let (minutes, rest) = rest.split_once('m').unwrap_or(("0", rest));
+
+    let hours = decimal(hours, 60 * MINUTE)?;
+    let minutes = decimal(minutes, MINUTE)?;
+    let time = decimal(rest.trim_end(), unit)?.saturating_add(minutes).saturating_add(hours);
+    if time < NEVER { Some(time) } else { None }
 }
 
 /// Porcupine's users write the largest number for an operation that did not return.

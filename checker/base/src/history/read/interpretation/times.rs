@@ -12,7 +12,7 @@ const SECOND: Unit = 1_000_000_000;
 /// Finds the unit of the times of a file.
 #[derive(Debug, Default)]
 pub(crate) struct Times {
-    /// Whether some time is a date, or has a unit in the name of a field.
+    /// Whether some time is a date, or has a unit in its value or in the name of a field.
     has_known_unit: bool,
     /// The begins and ends that have no unit.
     moments: Numbers,
@@ -46,7 +46,7 @@ impl Times {
 
         let default_unit = self.unit_of_numbers();
         let time = |role: Role, value: &Value| {
-            moment::nanoseconds(value, unit(fields, role).unwrap_or(default_unit))
+            nanoseconds(value, unit(fields, role).unwrap_or(default_unit))
         };
         let [(begin_role, begin_value), (end_role, end_value), (duration_role, duration)] = values;
         let begin = time(begin_role, &begin_value)?.ok_or("it has no start time")?;
@@ -75,7 +75,7 @@ impl Times {
         self.record(name, unit, Role::Begin, value)?;
         self.were_seconds |= !had_point && self.are_seconds();
         let default_unit = self.unit_of_numbers();
-        moment::nanoseconds(value, unit.unwrap_or(default_unit))
+        nanoseconds(value, unit.unwrap_or(default_unit))
     }
 
     /// Takes the factor by which all earlier times must be multiplied, if the last time showed
@@ -123,7 +123,8 @@ impl Times {
         value: &Value,
     ) -> Result<(), String> {
         let Some(text) = moment::text(value)? else { return Ok(()) };
-        if moment::is_date(&text) || unit.is_some() {
+        let has_unit = unit.is_some() || moment::with_own_unit(&text).is_some();
+        if has_unit || moment::is_date(&text) {
             self.has_known_unit = true;
         } else {
             let whole = text.split(['.', ',']).next().and_then(|whole| whole.parse::<u64>().ok());
@@ -142,14 +143,27 @@ impl Times {
         let largest = self.moments.largest.max(self.durations.largest);
         let is_ambiguous = self.has_known_unit && largest > 0;
         let is_too_large = self.are_seconds() && largest.saturating_mul(SECOND) >= NEVER;
+        if is_ambiguous && has_unit {
+            return Err(format!(
+                "`{name}` has a unit, but other times have none: put the unit in the name of each \
+                 such field, such as `start_ms` or `start_ns`"
+            ));
+        }
         if is_ambiguous || is_too_large {
-            let example = if unit.is_some() { "start_ms".into() } else { format!("{name}_ms") };
             return Err(format!(
                 "the unit of `{text}` in `{name}` is ambiguous given the other times: put the unit \
-                 in the name of each time field, such as `{example}`"
+                 in the name of each time field, such as `{name}_ms`"
             ));
         }
         Ok(())
+    }
+}
+
+/// Converts a time. A unit in its value goes before that of its field.
+fn nanoseconds(value: &Value, unit: Unit) -> Result<Option<u64>, String> {
+    match value.as_str().map(str::trim).and_then(moment::with_own_unit) {
+        Some(time) => Ok(Some(time)),
+        None => moment::nanoseconds(value, unit),
     }
 }
 

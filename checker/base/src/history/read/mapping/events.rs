@@ -414,6 +414,7 @@ impl<'m> Events<'m> {
                 Ok(float @ 0.0..) => {
                     moment::decimal(&text, unit).unwrap_or((float * unit as f64) as u64)
                 }
+                _ if let Some(time) = moment::with_own_unit(&text) => return Ok(Some(time)),
                 _ if text.is_empty() || moment::is_date(&text) => {
                     return moment::nanoseconds(&parse(json)?, unit);
                 }

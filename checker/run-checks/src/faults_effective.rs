@@ -42,7 +42,22 @@ pub fn check(history: &History) -> Report {
 pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
     let mut report = confirm(history, rules);
     report.attachments.damaged_files = damaged_files(history);
+    report.attachments.never_injected = never_injected(history);
     report
+}
+
+/// Returns the faults of `one_of` that each rule never injected.
+fn never_injected(history: &History) -> BTreeMap<u64, Vec<String>> {
+    let mut by_rule = BTreeMap::new();
+    for line in Note::NeverInjected.lines(history).map(FaultLine::of) {
+        let faults = Vec::from_iter(line.left_out().map(String::from));
+        if let Some(rule) = line.rule()
+            && !faults.is_empty()
+        {
+            by_rule.insert(rule, faults);
+        }
+    }
+    by_rule
 }
 
 /// Returns the files that each power loss damaged, as `on n1, vote is missing`.
@@ -220,6 +235,8 @@ struct Injections {
     suspended: BTreeMap<usize, u64>,
     /// Rules that a swarm left out.
     left_out: BTreeSet<usize>,
+    /// The rules that injected only some of their faults, in words that name only those.
+    narrowed: BTreeMap<usize, String>,
 }
 
 impl Injections {
@@ -232,6 +249,7 @@ impl Injections {
             withheld: BTreeMap::new(),
             suspended: BTreeMap::new(),
             left_out: swarm(history).flat_map(rules_left_out).collect(),
+            narrowed: BTreeMap::new(),
         };
         for event in history.nemesis() {
             let Some(rule) = FaultLine::of(event).rule().map(|rule| rule as usize) else {
@@ -240,6 +258,9 @@ impl Injections {
             if Note::EventsSkipped.is(event) {
                 let events = FaultLine::of(event).events().unwrap_or_default();
                 *injections.skipped.entry(rule).or_default() += events;
+            } else if Note::NeverInjected.is(event) {
+                let what = FaultLine::of(event).what();
+                injections.narrowed.extend(what.map(|what| (rule, what.into())));
             } else if FaultLine::of(event).suspended() == Some(true) {
                 *injections.suspended.entry(rule).or_default() += 1;
             } else if Note::Withheld.is(event) {
@@ -255,9 +276,10 @@ impl Injections {
     /// Returns how often a rule fired, also in words: "`every 5s: kill` fired 3 of 6 times".
     fn describe(&self, rule: &RuleExpectation) -> (u64, String) {
         let count = self.affected.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
+        let what = self.narrowed.get(&rule.rule).unwrap_or(&rule.what);
         let mut words = match rule.times {
-            Some(times) => format!("`{}` fired {count} of {times} times", rule.what),
-            None => format!("`{}` fired {count} times", rule.what),
+            Some(times) => format!("`{what}` fired {count} of {times} times"),
+            None => format!("`{what}` fired {count} times"),
         };
         for (counts, what) in [
             (&self.skipped, "skipped while its own faults were active"),

@@ -1,6 +1,6 @@
 //! What a fault schedule comes to with real processes: how often rules fire, and when.
 
-use test_support::Place;
+use test_support::{Place, check};
 
 /// Five nodes, with these faults.
 fn workload(duration: &str, faults: &str) -> String {
@@ -26,6 +26,21 @@ fn rule_fires_on_events_that_came_while_its_own_fault_was_active() {
     let faults = "  - { at: 300ms, for: 200ms, all_of: [kill: { node: leader }] }\n  \
                   - { on: { leader: elected }, times: 3, for: 1500ms, all_of: [kill: { node: leader }] }";
     place.run(&workload("8s", faults), 0, &["fired 3 of 3 times"]);
+}
+
+#[test]
+fn fault_that_a_rule_never_drew_is_noted_in_every_report() {
+    let place = Place::new();
+    let faults = "  - { at: 1s, for: 1s, one_of: [{ weight: 9999, kill: { node: n1 } }, pause: { node: n1 }] }";
+    place.file("gate.yaml", &workload("5s", faults));
+    let note = "rule 1 never injected `pause`";
+    let simulate = ["simulate", "gate.yaml", "--seed", "1", "--short", "--deny-warnings"];
+    check(&place, &simulate, 0, &[note]);
+    check(&place, &["check", "runs/latest", "--full"], 0, &[note, "`at 1s: kill` fired 1 of 1"]);
+    check(&place, &["report", "runs/latest"], 0, &[]);
+    for name in ["runs/latest/summary.md", "runs/latest/report.html"] {
+        assert!(place.read(name).contains("rule 1 never injected"), "{name}");
+    }
 }
 
 #[test]

@@ -243,6 +243,7 @@ notes! {
     MoveFault: "move-fault",
     Withheld: "withheld",
     Swarm: "swarm",
+    NeverInjected: "never-injected",
     EventsSkipped: "events-skipped",
     RuleStarted: "rule-started",
     RuleEnded: "rule-ended",

@@ -73,6 +73,8 @@ pub struct Attachments {
     pub failed_hook: Option<String>,
     /// Of `faults-effective`: the files that each power loss damaged, in words, by fault id.
     pub damaged_files: BTreeMap<String, String>,
+    /// Of `faults-effective`: the faults of `one_of` that a rule never injected, by its number.
+    pub never_injected: BTreeMap<u64, Vec<String>>,
     /// Of any check of a history: the fingerprints that are violations only because a client took
     /// an injected status for a refusal.
     pub from_injected_status: BTreeSet<String>,

@@ -22,6 +22,7 @@ const FORMER_FINGERPRINTS: &str = "former_fingerprints";
 const ALLOWED_ERRORS: &str = "allowed_errors";
 const FAILED_HOOK: &str = "failed_hook";
 const DAMAGED_FILES: &str = "damaged_files";
+const NEVER_INJECTED: &str = "never_injected";
 const FROM_INJECTED_STATUS: &str = "from_injected_status";
 /// The outage of each violation, or null.
 const OUTAGES: &str = "outages";
@@ -50,6 +51,7 @@ impl From<Report> for CheckReport {
             allowed_errors,
             failed_hook,
             damaged_files,
+            never_injected,
             from_injected_status,
         } = attachments;
 
@@ -69,6 +71,7 @@ impl From<Report> for CheckReport {
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
             (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
             (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
+            (NEVER_INJECTED, !never_injected.is_empty(), json!(never_injected)),
             (FROM_INJECTED_STATUS, !from_injected_status.is_empty(), json!(from_injected_status)),
             (OUTAGES, outages.iter().any(Option::is_some), json!(outages)),
         ] {
@@ -109,6 +112,7 @@ impl From<CheckReport> for Report {
                 allowed_errors: take(&mut metrics, ALLOWED_ERRORS).unwrap_or_default(),
                 failed_hook: take(&mut metrics, FAILED_HOOK),
                 damaged_files: take(&mut metrics, DAMAGED_FILES).unwrap_or_default(),
+                never_injected: take(&mut metrics, NEVER_INJECTED).unwrap_or_default(),
                 from_injected_status: take(&mut metrics, FROM_INJECTED_STATUS).unwrap_or_default(),
             },
             metrics,

@@ -15,12 +15,26 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
     remarks.extend(next_step(verdict).map(|step| ("next", step)));
+    remarks.extend(never_injected(verdict).map(|note| ("note", note)));
     remarks.extend(not_compared(verdict).map(|note| ("note", note)));
     // The name is what `expect.allow_warnings` and `faultline explain` take.
     let named = |warning: &Warning| format!("{warning} [{}]", warning.kind.name());
     remarks.extend(verdict.warnings.iter().map(|warning| ("warning", named(warning))));
     remarks.extend(verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone())));
     remarks.into_iter()
+}
+
+/// Names the faults of `one_of` that a rule never injected. A bug may need just these.
+fn never_injected(verdict: &RunVerdict) -> Option<String> {
+    let check = verdict.check(faults_effective::NAME)?;
+    let mut rules = Vec::new();
+    for (rule, faults) in &check.attachments.never_injected {
+        rules.push(format!("rule {rule} never injected `{}`", faults.join("`, `")));
+    }
+    if rules.is_empty() {
+        return None;
+    }
+    Some(format!("{}; to test a fault with every seed, give it its own rule", rules.join("; ")))
 }
 
 /// Names the incidents of a pass after which the system was not compared with its baseline.

@@ -188,6 +188,11 @@ impl FaultInjector {
         &*self.system.network
     }
 
+    /// Whether a fault of the schedule was injected.
+    pub(crate) fn has_injected(&self, planned: &PlannedFault) -> bool {
+        self.schedule_log.has_begun(planned)
+    }
+
     /// Ends every fault that is active and is to end, the latest first.
     pub(crate) async fn heal_all(&mut self) {
         self.inbox.close();

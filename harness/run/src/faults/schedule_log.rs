@@ -1,5 +1,6 @@
 //! Writes `schedule.jsonl`: every fault as it begins and ends, for a replay.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::Path;
 
@@ -17,6 +18,8 @@ pub(crate) struct ScheduleLog {
     file: LineFile,
     /// Measures the run's progress. None until clients have begun.
     events: Option<Events>,
+    /// The ids of the faults that have begun.
+    begun: BTreeSet<String>,
 }
 
 /// How far the run had come when a fault began.
@@ -31,7 +34,7 @@ impl ScheduleLog {
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
         let file =
             LineFile::create(path).with_context(|| format!("cannot write {}", path.display()))?;
-        Ok(Self { file, events: None })
+        Ok(Self { file, events: None, begun: BTreeSet::new() })
     }
 
     /// Begins to write: progress is counted from now on.
@@ -52,6 +55,7 @@ impl ScheduleLog {
             events.fault_began(leaders);
         }
         let PlannedFault { id, fault, seed, rule } = due.planned.clone();
+        self.begun.insert(id.clone());
         let on = match &due.waits_for {
             Some(Condition::Event(trigger)) => Some(trigger.clone()),
             Some(Condition::Progress(_)) | None => None,
@@ -61,6 +65,11 @@ impl ScheduleLog {
         let action = action.to_string();
         let began = FaultBegan { id, moment, step, rule, on, fault, seed, forever, action };
         self.write(&ScheduleLine::Began(Box::new(began)));
+    }
+
+    /// Whether a fault of the schedule has begun.
+    pub(super) fn has_begun(&self, planned: &PlannedFault) -> bool {
+        self.begun.contains(&planned.id)
     }
 
     /// How far the run has come, once clients have begun.

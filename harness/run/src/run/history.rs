@@ -9,7 +9,7 @@ use checker::online::Checker;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_os::host_noise::HostNoise;
 use faultline_spec::objects::ObjectFile;
-use faultline_spec::plan::{LeftOut, Schedule, derive_schedule};
+use faultline_spec::plan::{LeftOut, Omission, PlannedFault, Schedule, derive_schedule, omissions};
 use faultline_spec::workload::Workload;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -90,6 +90,14 @@ impl OpenHistory {
             bail!("cannot write the history: {error}");
         }
         Ok(())
+    }
+}
+
+/// Records the faults of `one_of` that the run never injected.
+pub(super) fn record_omissions(run: &Run<'_>, injected: &[&PlannedFault], recorder: &Recorder) {
+    for Omission { rule, what, faults } in omissions(run.workload, run.seed, injected) {
+        let value = FaultLine::default().rule(rule as u64).what(&what).left_out(&faults);
+        recorder.record(Line::note(Note::NeverInjected, value));
     }
 }
 

@@ -51,7 +51,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::check::check_run;
 use self::directory::{clean_up, record_run};
-use self::history::OpenHistory;
+use self::history::{OpenHistory, record_omissions};
 pub use self::hold::Held;
 use self::monitors::Monitors;
 pub use self::options::Options;
@@ -185,10 +185,12 @@ impl Run<'_> {
         }
 
         // Drive. The clients go on afterwards, because their requests show the recovery.
-        let driving = bed.drive(workload, seed, schedule, options, stop).await;
+        let driving = bed.drive(workload, seed, schedule.clone(), options, stop).await;
 
         // Heal, even if the run was stopped: the end of a fault records what it did.
         bed.injector.heal_all().await;
+        let injected = Vec::from_iter(schedule.faults().filter(|it| bed.injector.has_injected(it)));
+        record_omissions(self, &injected, &bed.recorder);
         let _majority_watch = bed.stop_without_majority(workload, stop);
         let healed_at = bed.recorder.now();
         bed.heal(workload, driving, stop).await?;

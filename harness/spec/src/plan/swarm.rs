@@ -58,6 +58,15 @@ pub fn derive_schedule(workload: &Workload, seed: u64) -> (Schedule, Vec<LeftOut
     (Schedule::new(&selected, seed), left_out)
 }
 
+/// Returns the rules from which the schedule of a run is derived.
+pub(super) fn selected_rules(workload: &Workload, seed: u64) -> Vec<FaultRule> {
+    if !workload.swarm {
+        return workload.faults.clone();
+    }
+    let (rules, _) = swarm(workload, seed);
+    rules
+}
+
 /// A rule of the workload after the random choices of one run.
 struct VariedRule {
     rule: FaultRule,

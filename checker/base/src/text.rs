@@ -3,8 +3,7 @@
 use serde_json::Value;
 
 pub use crate::escape::{describe_value, escaped, name, whole_value};
-use crate::history::{Outcome, ValueId, Values, View};
-use crate::verdict::OperationReport;
+use crate::history::{Client, Outcome, ValueId, Values, View};
 
 /// The most characters that are shown of an error.
 const ERROR_CHARS_MAX: usize = 400;
@@ -32,18 +31,6 @@ pub fn printable(error: &str) -> String {
 pub fn last_error(last: &View<'_>) -> String {
     last.error()
         .map_or_else(String::new, |error| format!(" (the last error: {})", printable(error)))
-}
-
-/// Builds the report of an operation that a violation lists.
-pub fn operation_report(operation: View<'_>) -> OperationReport {
-    OperationReport {
-        process: operation.process(),
-        node: operation.last_node().map(name),
-        operation: describe_operation(operation),
-        outcome: operation.outcome().name().into(),
-        invoked: operation.invoked_time(),
-        completed: operation.completed_time(),
-    }
 }
 
 /// Names the object of an operation: `key k`, or `unkeyed` in a history without keys.
@@ -91,15 +78,35 @@ fn has_result(f: &str, value: &Value) -> bool {
     }
 }
 
-/// Names the process of an operation and its node: `process 3 on n2`.
+/// Names the client of an operation and its node: `process 3 on n2`. In a history file, it has the
+/// name that the file gives it, and a line: `client a on n2 (line 5)`.
 pub fn describe_process(operation: View<'_>) -> String {
+    let line = operation.source().map(|source| source.line);
+    describe_as(operation, &operation.client(), line)
+}
+
+/// Like [`describe_process`], for a sentence that has the line already.
+pub fn describe_client(operation: View<'_>) -> String {
+    describe_as(operation, &operation.client(), None)
+}
+
+/// Like [`describe_process`], for a fingerprint, which must not depend on the names of clients.
+pub fn process_in_fingerprint(operation: View<'_>) -> String {
+    describe_as(operation, &Client::Process(operation.process()), None)
+}
+
+fn describe_as(operation: View<'_>, client: &Client, line: Option<usize>) -> String {
     if operation.is_initial() {
         return "the initial state".into();
     }
-    match operation.last_node() {
-        Some(node) => format!("process {} on {}", operation.process(), name(node)),
-        None => format!("process {}", operation.process()),
-    }
+    cite(client, operation.last_node().map(name).as_deref(), line)
+}
+
+/// Formats a client with the node and the line of its operation.
+pub fn cite(client: &Client, node: Option<&str>, line: Option<usize>) -> String {
+    let node = node.map(|node| format!(" on {node}")).unwrap_or_default();
+    let line = line.map(|line| format!(" (line {line})")).unwrap_or_default();
+    format!("{client}{node}{line}")
 }
 
 /// Describes an operation in full: `process 3 on n2: read -> 7, from 3.120 s to 3.180 s`.

@@ -12,7 +12,7 @@ use checker_base::history::{Object, Objects};
 use checker_base::report::findings::{Findings, violation};
 use checker_base::report::{Report, Violation, fingerprint};
 use checker_base::text;
-use checker_base::text::{counted, describe_interval, describe_process};
+use checker_base::text::{counted, describe_interval, describe_process, process_in_fingerprint};
 use rustc_hash::FxHashSet;
 use serde_json::{Value, json};
 
@@ -277,7 +277,7 @@ fn balances(history: &History, value: ValueId) -> Option<Balances<'_>> {
 
 /// Builds the violation of a read that returned `what`.
 fn wrong(read: View<'_>, what: &str) -> Violation {
-    let fingerprint = fingerprint!("{} read {what}", describe_process(read));
+    let fingerprint = fingerprint!("{} read {what}", process_in_fingerprint(read));
     let summary = format!("{} read {what}", describe_process(read));
     violation(
         read,
@@ -290,7 +290,7 @@ fn wrong(read: View<'_>, what: &str) -> Violation {
 
 fn wrong_total(read: View<'_>, sum: i128, reference: &Reference<'_>) -> Violation {
     let Reference { total, read: first } = reference;
-    let fingerprint = fingerprint!("{} read a total of {N}, not {N}", describe_process(read));
+    let fingerprint = fingerprint!("{} read a total of {N}, not {N}", process_in_fingerprint(read));
     let summary = format!("{} read a total of {sum}, not {total}", describe_process(read));
     let expected = match first {
         Some(first) => {

@@ -14,7 +14,7 @@ use checker_base::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use checker_base::history::{Object, Objects};
 use checker_base::report::findings::{Findings, at_key, violation};
 use checker_base::report::{Report, Violation, fingerprint};
-use checker_base::text::{counted, describe_interval, describe_process};
+use checker_base::text::{counted, describe_interval, describe_process, process_in_fingerprint};
 use rustc_hash::FxBuildHasher;
 use serde_json::json;
 
@@ -194,7 +194,7 @@ fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation
     let side = if value < lower { "less than was certainly" } else { "more than can have been" };
     let fingerprint = fingerprint!(
         "{} read {N}, {side} added: possible was {}",
-        describe_process(read),
+        process_in_fingerprint(read),
         interval(*lower, *upper)
     );
     let summary = format!(

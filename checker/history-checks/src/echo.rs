@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, Outcome, Shape, ValueId, Values};
 use checker_base::report::findings::{Findings, violation};
 use checker_base::report::{Report, Violation, fingerprint};
-use checker_base::text::{counted, describe_interval, describe_process, describe_value};
+use checker_base::text::{
+    counted, describe_interval, describe_process, describe_value, process_in_fingerprint,
+};
 use serde_json::json;
 
 /// Name of the check.
@@ -54,7 +56,7 @@ fn wrong(history: &History, place: usize, sent: ValueId, got: ValueId) -> Violat
     let view = history.view(place);
     let sent = describe_value(&history.values().json(sent));
     let got = describe_value(&history.values().json(got));
-    let fingerprint = fingerprint!("{} sent {sent} and got {got}", describe_process(view));
+    let fingerprint = fingerprint!("{} sent {sent} and got {got}", process_in_fingerprint(view));
     let summary = format!("{} sent {sent} and got {got}", describe_process(view));
     let step =
         format!("The response must equal the request. The echo was {}.", describe_interval(view));

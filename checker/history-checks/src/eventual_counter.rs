@@ -12,7 +12,9 @@ use checker_base::options::Options;
 use checker_base::report::findings::{Findings, at_key, violation};
 use checker_base::report::{Report, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process};
-use checker_timeline::last_reads::{LastRead, MAY_LEARN, QuietTime, reader_name};
+use checker_timeline::last_reads::{
+    LastRead, MAY_LEARN, QuietTime, reader_in_fingerprint, reader_name,
+};
 use serde_json::json;
 
 /// Name of the check.
@@ -203,8 +205,9 @@ impl<'a> Counter<'a> {
     }
 
     fn wrong(&self, read: View<'a>, value: i128) -> Violation {
+        let reader = reader_in_fingerprint(read);
         let fingerprint =
-            fingerprint!("{} read {N} in the end, and the sum is {}", reader_name(read), self.sums);
+            fingerprint!("{reader} read {N} in the end, and the sum is {}", self.sums);
         let summary =
             format!("{} read {value} in the end, and the sum is {}", reader_name(read), self.sums);
         let mut steps = vec![
@@ -228,8 +231,8 @@ impl<'a> Counter<'a> {
             reads.iter().rfind(|(_, other)| *other != value).expect("two values are different");
         let fingerprint = fingerprint!(
             "nodes disagree in the end: {} read {N}, and {} read {N}",
-            reader_name(first),
-            reader_name(*last)
+            reader_in_fingerprint(first),
+            reader_in_fingerprint(*last)
         );
         let summary = format!(
             "nodes disagree in the end: {} read {value}, and {} read {other}",

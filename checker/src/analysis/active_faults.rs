@@ -1,8 +1,9 @@
 //! Adds to the explanation of a lost write which faults were active when it was written.
 
 use checker_base::history::Access;
+use checker_base::report::OperationReport;
 use checker_base::text::seconds;
-use checker_base::verdict::{FaultReport, OperationReport};
+use checker_base::verdict::FaultReport;
 
 use super::run_verdict::RunVerdict;
 
@@ -80,7 +81,8 @@ mod tests {
         let at = |invoked: u64| {
             let write = json!({ "process": 0, "operation": "add 5", "outcome": "ok",
                                 "invoked": invoked * second, "completed": invoked * second + 1 });
-            describe(&from_value(write).unwrap(), &faults)
+            let write: checker_base::verdict::OperationReport = from_value(write).unwrap();
+            describe(&write.into(), &faults)
         };
         assert_eq!(at(2).unwrap(), "Active during add 5: fault f1 (isolate n1, from 1.000 s).");
         assert!(at(5).unwrap().ends_with("The next one was f2 (isolate n1, from 7.000 s)."));

@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
-use checker_base::history::{self, History};
+use checker_base::history::{self, Client, History};
 use checker_base::models::{Family, Model};
+use checker_base::report::Violation;
+use checker_base::text::cite;
 use checker_base::verdict::CheckReport;
 
 use super::error::Error;
@@ -23,7 +25,9 @@ pub(super) fn certificate(
         return Ok(None);
     }
     let Some(proofs) = &results.proofs else { return Ok(None) };
-    let report = CheckReport::from(results.reports[proofs.report].clone());
+    let mut report = results.reports[proofs.report].clone();
+    report.violations.iter_mut().for_each(name_processes);
+    let report = CheckReport::from(report);
 
     // Proofs name operations by their position, so they hold only for this very file.
     let file =
@@ -41,4 +45,13 @@ pub(super) fn certificate(
         object: object.map(|object| object.text.clone()),
         ..Certificate::new(prepared, file, (model, consistency), &report, &proofs.objects)
     }))
+}
+
+/// Words a summary in the terms of the verifier, which knows processes and not the clients of a
+/// file.
+fn name_processes(violation: &mut Violation) {
+    for operation in &violation.operations {
+        let process = cite(&Client::Process(operation.process), operation.node.as_deref(), None);
+        violation.summary = violation.summary.replace(&operation.describe_process(), &process);
+    }
 }

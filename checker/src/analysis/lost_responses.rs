@@ -8,9 +8,9 @@ use std::ops::Range;
 
 use checker_base::history::{Access, Event, History, Outcome, View};
 use checker_base::nemesis::{FaultLine, Note};
-use checker_base::report::Violation;
+use checker_base::report::{OperationReport, Violation};
 use checker_base::text::{counted, describe_operation, name, printable, seconds};
-use checker_base::verdict::{FaultReport, OperationReport};
+use checker_base::verdict::FaultReport;
 use checker_timeline::lost_responses::{HitOperation, hit_operations};
 
 use super::run_verdict::RunVerdict;

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::History;
-use checker_base::report::{Report, Violation};
-use checker_base::text::printable;
-use checker_base::verdict::OperationReport;
+use checker_base::report::{OperationReport, Report, Violation};
+use checker_base::text::{cite, printable};
 
 use crate::checks::{Tag, has_tag};
 
@@ -46,14 +45,16 @@ fn errors<'a, 'b>(
 fn steps(violation: &Violation, errors: &Errors<'_>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let mut steps = Vec::new();
-    for OperationReport { process, operation, outcome, invoked, .. } in &violation.operations {
+    for report in &violation.operations {
+        let OperationReport { process, operation, outcome, invoked, .. } = report;
         let Some(error) = errors.get(&(*process, *invoked)) else { continue };
         let error = printable(error);
         let is_quoted = violation.explanation.iter().any(|step| step.contains(&error));
         if is_quoted || !seen.insert(error.clone()) {
             continue;
         }
-        steps.push(format!("The error of {operation} by process {process} ({outcome}): {error}"));
+        let client = cite(&report.client(), None, report.line());
+        steps.push(format!("The error of {operation} by {client} ({outcome}): {error}"));
         if steps.len() == ERRORS_MAX {
             break;
         }
@@ -65,7 +66,6 @@ fn steps(violation: &Violation, errors: &Errors<'_>) -> Vec<String> {
 mod tests {
     use checker_base::fixtures::history;
     use checker_base::report::Fingerprint;
-    use checker_base::text::operation_report;
 
     use super::*;
 
@@ -85,7 +85,7 @@ mod tests {
             time: None,
             key: None,
             explanation: Vec::new(),
-            operations: history.views().take(2).map(operation_report).collect(),
+            operations: history.views().take(2).map(OperationReport::of).collect(),
             cycle: Vec::new(),
             outage: None,
         };

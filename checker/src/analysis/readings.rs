@@ -47,6 +47,6 @@ fn describe(history: &History, place: usize) -> String {
     }
     let error = view.error().map(|error| format!(" ({})", name(error))).unwrap_or_default();
     let outcome = view.outcome().name();
-    let process = view.process();
-    format!("{text}, {outcome}{error}, process {process}, {}", describe_interval(view))
+    let client = view.client();
+    format!("{text}, {outcome}{error}, {client}, {}", describe_interval(view))
 }

@@ -3,10 +3,9 @@
 
 use checker_algorithms::linearizability;
 use checker_base::history::{Event, EventType, History, NEVER, Outcome, Process};
-use checker_base::report::{Fingerprint, Violation};
+use checker_base::report::{Fingerprint, OperationReport, Violation};
 use checker_base::sort::SharedSort;
 use checker_base::text::{describe_value, name};
-use checker_base::verdict::OperationReport;
 use serde_json::Value;
 
 use super::interner::{Interner, Symbol};
@@ -242,6 +241,7 @@ impl Excerpt<'_> {
             outcome: operation.outcome.name().into(),
             invoked: operation.invoked_time,
             completed: if operation.completed == 0 { None } else { Some(operation.completed_time) },
+            source: None,
         }
     }
 }

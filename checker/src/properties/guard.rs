@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use checker_base::history::{History, is_initial};
+use checker_base::history::History;
 use checker_base::models::Model;
 use checker_base::report::Report;
 use checker_base::verdict::Verdict;
@@ -30,7 +30,7 @@ pub(crate) fn isolated<T>(name: &str, check: impl FnOnce() -> T) -> Result<T, Bo
 /// Removes the operations that stand for initial values from a report. No client invoked them.
 pub(crate) fn without_initial(mut report: Report) -> Report {
     for violation in &mut report.violations {
-        violation.operations.retain(|operation| !is_initial(operation));
+        violation.operations.retain(|operation| !operation.is_initial());
     }
     report
 }

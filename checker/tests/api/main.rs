@@ -2,6 +2,7 @@
 
 mod ambiguity;
 mod certificates;
+mod clients;
 mod cut_histories;
 mod data;
 mod formats;

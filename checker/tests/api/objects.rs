@@ -142,7 +142,7 @@ fn text_consists_of_the_last_put_and_later_appends() {
         "kv",
         &stale,
         r#"get -> "ac""#,
-        r#"lacks an acknowledged append: process 1 on n1: append "b""#,
+        r#"lacks an acknowledged append: process 1 on n1 (line 3): append "b""#,
         4,
     );
     check_invalid(
@@ -221,7 +221,7 @@ fn wrong_text_is_explained_by_the_operations_that_contradict_it() {
         (
             put(0, r#""a""#) + &put(1, r#""c""#) + &get(r#""a""#),
             "stale read",
-            r#"the last put before it: process 1 on n1: put "c""#,
+            r#"the last put before it: process 1 on n1 (line 3): put "c""#,
         ),
         (
             append(0, r#""a""#) + &append(1, r#""b""#) + &get(r#""ba""#),
@@ -306,7 +306,7 @@ fn mutex_has_one_holder_at_a_time() {
         "mutex",
         &twice,
         "acquire",
-        "process 0 on n1 had held the lock since 0.001 s at the latest",
+        "process 0 on n1 (line 1) had held the lock since 0.001 s at the latest",
         2,
     );
     let free = alone(0, "release", "null", "null");
@@ -318,7 +318,7 @@ fn mutex_has_one_holder_at_a_time() {
         "mutex",
         &late,
         "acquire",
-        "process 0 on n1 began to release it only at 0.004 s",
+        "process 0 on n1 (line 1) began to release it only at 0.004 s",
         2,
     );
     // The length of the valid part before it does not matter.
@@ -418,5 +418,8 @@ fn burst_of_stale_reads_is_not_blamed_on_the_read_before() {
     let reads = [1, 0, 0].map(|sum| alone(2, "read", "null", &sum.to_string()));
     let result = evaluate("counter", &format!("0 invoke add 1; {} 0 ok add 1", reads.concat()));
     let summary = &result.checks[0].violations[0].summary;
-    assert!(summary.contains(" at 0.004 s: process 2 on n1 got ok for read -> 0"), "{summary}");
+    assert!(
+        summary.contains(" at 0.004 s: process 2 on n1 (line 4) got ok for read -> 0"),
+        "{summary}"
+    );
 }

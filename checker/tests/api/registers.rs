@@ -52,17 +52,17 @@ fn violations_are_named_by_their_cause() {
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n1 invoke read null\n1 ok read 2\n0 ok write 2\n1 invoke read null\n1 ok read 1",
         "stale read",
-        "The value was written by process 0 on n1: write 1",
+        "The value was written by process 0 on n1 (line 1): write 1",
     );
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n1 invoke read null\n1 ok read 1",
         "stale read",
-        "It was definitely overwritten by process 0 on n1: write 2",
+        "It was definitely overwritten by process 0 on n1 (line 3): write 2",
     );
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n1 invoke read null\n1 ok read null",
         "stale read",
-        "overwritten by process 0 on n1: write 1",
+        "overwritten by process 0 on n1 (line 1): write 1",
     );
     check_invalid("0 invoke read null\n0 ok read 7", "value never written", "No operation wrote 7");
     check_invalid(
@@ -78,7 +78,7 @@ fn violations_are_named_by_their_cause() {
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n0 invoke cas [1,2]\n0 ok cas [1,2]\n1 invoke cas [1,3]\n1 ok cas [1,3]",
         "stale read",
-        "overwritten by process 0 on n1: cas 1 -> 2",
+        "overwritten by process 0 on n1 (line 3): cas 1 -> 2",
     );
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n1 invoke cas [1,3]\n1 fail cas [1,3] mismatch",
@@ -132,7 +132,7 @@ fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
     let hint = "No operation after the acknowledged `write 2` observed it: it may be lost.";
     check_invalid(&format!("{replaced}{old}{old}"), "stale read", hint);
     for text in [format!("{replaced}{old}{new}"), format!("{replaced}{new}{old}")] {
-        check_invalid(&text, "stale read", "overwritten by process 0 on n1: write 2");
+        check_invalid(&text, "stale read", "overwritten by process 0 on n1 (line 3): write 2");
         let result = evaluate(&history(&text), &Limits::default());
         let explanation = &result.checks[0].violations[0].explanation;
         assert!(!explanation.iter().any(|step| step.contains("may be lost")), "{explanation:?}");
@@ -195,7 +195,7 @@ fn an_info_write_takes_effect_once() {
         "0 invoke write 1\n0 info write 1\n1 invoke read null\n1 ok read 1\n1 invoke write 2\n1 ok write 2\n\
          2 invoke read null\n2 ok read 2\n2 invoke read null\n2 ok read 1",
         "stale read",
-        "It was read by process 1 on n1: read -> 1",
+        "It was read by process 1 on n1 (line 3): read -> 1",
     );
 }
 
@@ -271,7 +271,10 @@ fn correct_read_after_a_stale_one_is_not_accused() {
     for text in [STALE_THEN_CORRECT, &format!("{STALE_THEN_CORRECT}{another_fault}")] {
         let result = evaluate(&history(text), &Limits::default());
         let summary = &result.checks[0].violations[0].summary;
-        assert_eq!(summary, "key k: stale read at 0.007 s: process 7 on n1 got ok for read -> 4");
+        assert_eq!(
+            summary,
+            "key k: stale read at 0.007 s: process 7 on n1 (line 7) got ok for read -> 4"
+        );
         let listed = result.checks[0].violations[0].operations.iter();
         let listed: Vec<_> = listed.map(|report| report.operation.as_str()).collect();
         assert_eq!(listed, ["write 4", "read -> 4", "write 10", "read -> 4"]);

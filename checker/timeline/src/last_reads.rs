@@ -232,8 +232,10 @@ fn reader(view: View<'_>) -> (Option<&str>, u64) {
 
 /// Names who read: `n3`, or `process 3`.
 pub fn reader_name(view: View<'_>) -> String {
-    match view.node() {
-        Some(node) => checker_base::text::name(node),
-        None => format!("process {}", view.process()),
-    }
+    view.node().map_or_else(|| view.client().to_string(), checker_base::text::name)
+}
+
+/// Like [`reader_name`], for a fingerprint, which must not depend on the names of clients.
+pub fn reader_in_fingerprint(view: View<'_>) -> String {
+    view.node().map_or_else(|| format!("process {}", view.process()), checker_base::text::name)
 }

@@ -80,6 +80,20 @@ fn history_has_a_page_and_junit() {
 }
 
 #[test]
+fn proof_names_the_clients_of_a_mapped_file_and_its_certificate_the_processes() {
+    let place = Place::new();
+    let rows = "ann,put,1,1,2\nbob,put,3,3,3\nbob,put,2,4,5\nbob,get,1,6,7\n";
+    place.file("h.csv", &format!("who,op,v,a,b\n{rows}"));
+    let rules = "client: who, op: op, argument: v, result: v, start: a, end: b, info: v == 3";
+    place.file("map.yaml", &format!("{{ {rules} }}"));
+    let arguments = ["check", "h.csv", "--map", "map.yaml", "--certificate", "proof.json"];
+    let words = ["client bob (line 5) got ok for read -> 1", "client ann (line 2): write 1"];
+    let printed = check(&place, &arguments, 1, &words);
+    assert!(!printed.contains("process"), "{printed}");
+    assert!(place.read("proof.json").contains(": process 2 got ok for read -> 1"));
+}
+
+#[test]
 fn a_certificate_proves_its_verdict_and_nothing_else() {
     let place = Place::new();
     let stale =

@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use checker_base::history::{History, Outcome, View};
 use checker_base::models::Model;
-use checker_base::report::{Fingerprint, Violation};
+use checker_base::report::{Fingerprint, OperationReport, Violation};
 use checker_base::text::{
-    describe_operation, describe_process, describe_value, object_name, operation_report, seconds,
+    describe_operation, describe_process, describe_value, object_name, seconds,
 };
 
 /// More operations or values than this do not help a reader.
@@ -67,7 +67,7 @@ impl Argument {
             time: Some(time),
             key: culprit.key().map(Cow::into_owned),
             explanation: self.steps,
-            operations: listed.into_iter().map(operation_report).collect(),
+            operations: listed.into_iter().map(OperationReport::of).collect(),
             cycle: vec![],
             outage: None,
         }

@@ -63,7 +63,7 @@ impl Picture {
         let title = |(number, place): (usize, u32)| {
             let view = transactions.history.view(place as usize);
             let node = view.last_node().map_or_else(String::new, |node| format!(" · {node}"));
-            format!("T{} · process {}{node} · line {}", number + 1, view.process(), view.line())
+            format!("T{} · {}{node} · line {}", number + 1, view.client(), view.line())
         };
         Self {
             titles: places().enumerate().map(title).collect(),

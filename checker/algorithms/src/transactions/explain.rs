@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use checker_base::history::{History, Outcome, ValueId, View};
 use checker_base::models::Model;
 use checker_base::proof::{Dependency, Edge};
-use checker_base::report::{Fingerprint, Violation, fingerprint};
-use checker_base::text::{describe_interval, describe_process, operation_report, seconds};
+use checker_base::report::{Fingerprint, OperationReport, Violation, fingerprint};
+use checker_base::text::{describe_client, describe_interval, seconds};
 use checker_base::verdict::DependencyReport;
 
 use super::anomaly::{Anomaly, Order};
@@ -41,7 +41,7 @@ pub(super) fn explain(
         time,
         key,
         explanation: steps,
-        operations: shown.iter().map(view).map(operation_report).collect(),
+        operations: shown.iter().map(view).map(OperationReport::of).collect(),
         cycle: cycle(transactions.history, found, &shown),
         outage: None,
     }
@@ -176,7 +176,7 @@ impl Explanation<'_> {
             "Let T{number} = {} (line {}, {}, {when}).",
             shortened(&checker_base::text::describe_value(&view.value())),
             view.line(),
-            describe_process(view)
+            describe_client(view)
         )
     }
 
@@ -244,7 +244,7 @@ impl Explanation<'_> {
                 format!("T{from} read key {key} without {value}, which T{to} wrote")
             }
             Dependency::Process => {
-                format!("process {} did T{from} before T{to}", self.view(edge.from).process())
+                format!("{} did T{from} before T{to}", self.view(edge.from).client())
             }
             Dependency::RealTime => {
                 let over = self.view(edge.from).completed_time().map(seconds).unwrap_or_default();

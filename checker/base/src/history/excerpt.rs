@@ -28,6 +28,7 @@ impl History {
             functions: self.functions.clone(),
             nodes: self.nodes.clone(),
             errors: self.errors.clone(),
+            clients: self.clients.clone(),
             ..Self::default()
         };
 

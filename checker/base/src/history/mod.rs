@@ -3,6 +3,7 @@
 
 mod access;
 mod cause;
+mod clients;
 mod error_kind;
 mod event;
 mod excerpt;
@@ -27,6 +28,8 @@ mod write;
 
 pub use access::{Access, operation_kind};
 pub use cause::{ADAPTER_IS_STARTING, Cause, NOT_UNDERSTOOD};
+#[doc(hidden)]
+pub use clients::{Client, Source};
 pub use event::{Event, EventType, Process, Stage};
 pub use excerpt::OtherEnd;
 pub use exchange::{Ending, Exchange, Exchanges};
@@ -42,7 +45,8 @@ pub use parts::{Part, Parts};
 pub use read::{Error, FieldMap, ReadOptions, Tuples, mapping};
 pub use read::{is_read, lines, outputs, read_decompressed, reason, status, wrapper};
 pub use recorder::{OpenOperation, Recorder};
-pub use rewrite::{EarlierOperation, is_initial};
+pub use rewrite::EarlierOperation;
+pub(crate) use rewrite::FIRST_PROCESS;
 #[doc(hidden)]
 pub use unframed::UNFRAMED;
 pub use unframed::strip_unframed;

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use self::rows::Rows;
+use super::clients::ClientTable;
 use super::error_kind::error_kind;
 use super::names::Names;
 use super::origin::Origin;
@@ -138,6 +139,8 @@ pub struct History {
     pub(super) errors: Names,
     pub(super) times: Times,
     pub(super) lines: Lines,
+    /// What the file calls its clients, unless the history is of a run or was built in memory.
+    pub(super) clients: Option<Arc<ClientTable>>,
     /// The line in which the file ends too early.
     pub(super) cut_off: Option<usize>,
     /// Whether operations are missing that others may have seen: each stands on one line, and the

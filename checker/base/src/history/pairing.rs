@@ -1,10 +1,12 @@
 //! Pairs invocations with completions and checks that the history is well-formed.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
+use super::clients::ClientTable;
 use super::names::NONE;
 use super::operation::{History, Malformed, NEVER, Operation, Outcome, Recorded};
 use super::{Event, EventType, Process, ValueId};
@@ -64,6 +66,15 @@ impl Pairing {
         self.is_run |= event.f == "phase";
         self.history.nemesis.push(event);
         Ok(())
+    }
+
+    /// Returns the history of a file with these clients. Proofs about a run name only processes,
+    /// because its user did not write the file.
+    pub(super) fn finish_file(mut self, clients: ClientTable) -> History {
+        if !self.is_run {
+            self.history.clients = Some(Arc::new(clients));
+        }
+        self.history
     }
 
     /// Assigns a position to the next event.

@@ -6,10 +6,9 @@ use super::names::NONE;
 use super::operation::Lines;
 use super::times::Times;
 use super::{History, Operation, Outcome, Recorded, ValueId, Values, View};
-use crate::verdict::OperationReport;
 
 /// The process of the operations that [`History::begin_with`] puts first.
-const FIRST_PROCESS: u32 = u32::MAX;
+pub(crate) const FIRST_PROCESS: u32 = u32::MAX;
 
 /// An operation that ends before the history begins.
 #[derive(Clone, Debug)]
@@ -181,11 +180,6 @@ impl History {
         self.times = times;
         self.lines = lines;
     }
-}
-
-/// Whether a report is about an operation that stands for an initial state. No line has it.
-pub fn is_initial(report: &OperationReport) -> bool {
-    report.process == u64::from(FIRST_PROCESS)
 }
 
 impl View<'_> {

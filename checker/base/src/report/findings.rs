@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::history::View;
-use crate::report::{Fingerprint, Report, Violation, ViolationGroup};
+use crate::report::{Fingerprint, OperationReport, Report, Violation, ViolationGroup};
 use crate::sort::SharedSort;
-use crate::text::{counted, name, operation_report};
-use crate::verdict::{OperationReport, Verdict};
+use crate::text::{counted, name};
+use crate::verdict::Verdict;
 
 /// How many violations of one kind are reported in full. All are counted.
 const REPORTED_MAX: usize = 16;
@@ -179,5 +179,5 @@ pub fn at_key(key: &str) -> String {
 pub fn evidence(mut shown: Vec<View<'_>>) -> Vec<OperationReport> {
     shown.shared_sort_by_key(View::invoked);
     shown.dedup();
-    shown.into_iter().map(operation_report).collect()
+    shown.into_iter().map(OperationReport::of).collect()
 }

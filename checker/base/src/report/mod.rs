@@ -7,6 +7,7 @@ pub mod findings;
 mod fingerprint;
 mod groups;
 pub mod message;
+mod operation;
 mod outage;
 mod stored;
 mod warning;
@@ -21,11 +22,12 @@ pub use self::fingerprint::{
     is_outage_named_by, status_only, with_outage_signature, without_detail, without_signature,
 };
 pub use self::groups::{STALE_READ, ViolationGroup};
+pub use self::operation::OperationReport;
 pub use self::outage::{Outage, Signature};
 pub use self::stored::EXCUSED;
 pub use self::warning::{Warning, WarningKind};
 pub use crate::fingerprint;
-use crate::verdict::{CheckReport, DependencyReport, OperationReport, Verdict};
+use crate::verdict::{CheckReport, DependencyReport, Verdict};
 
 /// The report of one check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

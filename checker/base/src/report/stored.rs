@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Attachments, Fingerprint, Outage, Report, Violation};
+use super::{Attachments, Fingerprint, OperationReport, Outage, Report, Violation};
+use crate::history::Source;
 use crate::text::name;
 use crate::verdict::{self, CheckReport, POSSIBLE_VIOLATION};
 
@@ -26,6 +27,8 @@ const NEVER_INJECTED: &str = "never_injected";
 const FROM_INJECTED_STATUS: &str = "from_injected_status";
 /// The outage of each violation, or null.
 const OUTAGES: &str = "outages";
+/// For each violation, where the history file has each of its operations.
+const SOURCES: &str = "sources";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
@@ -57,6 +60,7 @@ impl From<Report> for CheckReport {
 
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let outages = Vec::from_iter(violations.iter().map(|it| it.outage.clone()));
+        let sources = Vec::from_iter(violations.iter().map(sources));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
         let is_implied = violations.iter().map(implied_fingerprint).eq(stated.iter().cloned());
         for (key, is_present, value) in [
@@ -74,6 +78,7 @@ impl From<Report> for CheckReport {
             (NEVER_INJECTED, !never_injected.is_empty(), json!(never_injected)),
             (FROM_INJECTED_STATUS, !from_injected_status.is_empty(), json!(from_injected_status)),
             (OUTAGES, outages.iter().any(Option::is_some), json!(outages)),
+            (SOURCES, sources.iter().flatten().any(Option::is_some), json!(sources)),
         ] {
             if is_present {
                 metrics.insert(key.into(), value);
@@ -94,6 +99,12 @@ impl From<CheckReport> for Report {
         let outages: Vec<Option<Outage>> = take(&mut metrics, OUTAGES).unwrap_or_default();
         for (violation, outage) in violations.iter_mut().zip(outages) {
             violation.outage = outage;
+        }
+        let sources: Vec<Vec<Option<Source>>> = take(&mut metrics, SOURCES).unwrap_or_default();
+        for (violation, sources) in violations.iter_mut().zip(sources) {
+            for (operation, source) in violation.operations.iter_mut().zip(sources) {
+                operation.source = source;
+            }
         }
         Self {
             name,
@@ -123,6 +134,7 @@ impl From<CheckReport> for Report {
 impl From<Violation> for verdict::Violation {
     fn from(violation: Violation) -> Self {
         let Violation { summary, time, key, explanation, operations, cycle, .. } = violation;
+        let operations = operations.into_iter().map(Into::into).collect();
         Self { summary, time, key, explanation, operations, cycle }
     }
 }
@@ -131,8 +143,28 @@ impl From<verdict::Violation> for Violation {
     fn from(stored: verdict::Violation) -> Self {
         let fingerprint = implied_fingerprint(&stored);
         let verdict::Violation { summary, time, key, explanation, operations, cycle } = stored;
+        let operations = operations.into_iter().map(Into::into).collect();
         Self { fingerprint, summary, time, key, explanation, operations, cycle, outage: None }
     }
+}
+
+impl From<OperationReport> for verdict::OperationReport {
+    fn from(report: OperationReport) -> Self {
+        let OperationReport { process, node, operation, outcome, invoked, completed, .. } = report;
+        Self { process, node, operation, outcome, invoked, completed }
+    }
+}
+
+impl From<verdict::OperationReport> for OperationReport {
+    fn from(stored: verdict::OperationReport) -> Self {
+        let verdict::OperationReport { process, node, operation, outcome, invoked, completed } =
+            stored;
+        Self { process, node, operation, outcome, invoked, completed, source: None }
+    }
+}
+
+fn sources(violation: &Violation) -> Vec<Option<Source>> {
+    violation.operations.iter().map(|operation| operation.source.clone()).collect()
 }
 
 /// Returns the fingerprint of a stored violation that states none: its summary, without the key.

@@ -3,8 +3,8 @@
 use checker_base::history::View;
 use checker_base::report::findings::violation;
 use checker_base::report::{Violation, fingerprint};
-use checker_base::text::{describe_interval, describe_process, seconds};
-use checker_timeline::last_reads::reader_name;
+use checker_base::text::{describe_interval, describe_process, process_in_fingerprint, seconds};
+use checker_timeline::last_reads::{reader_in_fingerprint, reader_name};
 
 use super::{Element, NEVER, NONE, Set};
 
@@ -41,7 +41,11 @@ impl<'a> Set<'a> {
         ));
         let gap = self.describe_gap(element, lacking);
         // Released fingerprints end in `: known`, here and below.
-        let fingerprint = fingerprint!("element {words} is lost{place}: known");
+        let fingerprint = if is_on_one_node {
+            fingerprint!("element {words} is lost on {}: known", reader_in_fingerprint(lacking))
+        } else {
+            fingerprint!("element {words} is lost: known")
+        };
         let summary = format!("element {words} is lost{place}: {gap}");
         violation(lacking, fingerprint, &summary, steps, shown)
     }
@@ -116,8 +120,10 @@ impl<'a> Set<'a> {
                 describe_interval(add)
             ),
         };
-        let fingerprint =
-            fingerprint!("unexpected element {words} in the read by {}", describe_process(read));
+        let fingerprint = fingerprint!(
+            "unexpected element {words} in the read by {}",
+            process_in_fingerprint(read)
+        );
         let summary =
             format!("unexpected element {words} in the read by {}", describe_process(read));
         let steps = vec![
@@ -130,8 +136,10 @@ impl<'a> Set<'a> {
     pub(super) fn duplicated(&self, read: u32, number: usize) -> Violation {
         let words = self.numbers.words(number);
         let read = self.read_view(read).expect("it was read");
-        let fingerprint =
-            fingerprint!("element {words} appears twice in the read by {}", describe_process(read));
+        let fingerprint = fingerprint!(
+            "element {words} appears twice in the read by {}",
+            process_in_fingerprint(read)
+        );
         let summary =
             format!("element {words} appears twice in the read by {}", describe_process(read));
         let step = format!(

@@ -142,9 +142,9 @@ impl Analysis<'_> {
         let mut edges: Vec<_> =
             reads.iter().map(|it| (it.writer, it.reader, format!("wr {}", key(it)))).collect();
         let describe = |read: &Read| {
-            let writer = self.operation(read.writer).process;
+            let writer = self.view(read.writer).client();
             let what = format!("{} of key {}", self.entry(read.entry), key(read));
-            self.step(read.reader, &format!("polled {what}, which process {writer} had committed"))
+            self.step(read.reader, &format!("polled {what}, which {writer} had committed"))
         };
         let mut steps: Vec<_> = reads.iter().map(describe).collect();
         let first = reads[0];

@@ -24,7 +24,7 @@ fn each_kind_of_error_is_named_with_its_read() {
     check_invalid(
         Model::Bank,
         &with(r#"{"a":4,"b":5}"#),
-        "process 2 on n2 read a total of 9, not 10",
+        "process 2 on n2 (line 3) read a total of 9, not 10",
         &[r#"1 read -> {"a":5,"b":5} ok"#, r#"2 read -> {"a":4,"b":5} ok"#],
     );
     check_invalid(

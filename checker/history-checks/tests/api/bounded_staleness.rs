@@ -88,7 +88,7 @@ fn unknown_write_counts_from_when_a_client_read_it() {
     let seen = "1 invoke write 1; 1 info write 1;".to_string() + &read(4, "1") + &write(2, 2);
     let culprits = ["1 write 1 info", "4 read -> 1 ok", "2 write 2 ok", "3 read -> 1 ok"];
     let report = evaluate(&(seen + &read(3, "1")), None, Some(0));
-    is_invalid(&report, "It was read by process 4 on n4 until 0.003 s", &culprits);
+    is_invalid(&report, "It was read by process 4 on n4 (line 3) until 0.003 s", &culprits);
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn reads_outside_the_bounds_are_named_with_them() {
     check_invalid(
         Model::CounterBounds,
         &text,
-        "process 3 on n3 read 1, less than was certainly added: possible was exactly 2",
+        "process 3 on n3 (line 5) read 1, less than was certainly added: possible was exactly 2",
         &culprits,
     );
     let text = add(1, 3) + "2 invoke add 4; 2 info add 4; 4 invoke add 9; 4 fail add 9;";

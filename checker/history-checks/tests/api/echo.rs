@@ -21,7 +21,12 @@ fn equal_responses_are_valid() {
 #[test]
 fn another_response_is_a_violation() {
     let text = echo("7", "7") + &echo("8", "7");
-    check_invalid(Model::Echo, &text, "process 1 on n1 sent 8 and got 7", &["1 echo 7 ok"]);
+    check_invalid(
+        Model::Echo,
+        &text,
+        "process 1 on n1 (line 3) sent 8 and got 7",
+        &["1 echo 7 ok"],
+    );
     for (sent, response) in [("8", "null"), ("8", "\"8\""), ("[8]", "[9]"), ("{\"a\":1}", "{}")] {
         let report = super::support::evaluate(Model::Echo, &echo(sent, response));
         assert_eq!(super::support::metric(&report, "wrong"), 1, "{sent} {response}");

@@ -76,7 +76,7 @@ fn violations_name_their_guarantee() {
     };
     check(
         &(write(1, 1) + &write(2, 2) + &read(2, "1")),
-        "read your writes broken at 0.005 s: process 2 on n2 did not read its own write",
+        "read your writes broken at 0.005 s: process 2 on n2 (line 5) did not read its own write",
         &["1 write 1 ok", "2 write 2 ok", "2 read -> 1 ok"],
     );
     check(
@@ -91,7 +91,7 @@ fn violations_name_their_guarantee() {
     );
     check(
         &(append(1, 1) + &read(2, "[1,2]") + &append(2, 2)),
-        "writes follow reads broken at 0.005 s: process 2 on n2 wrote a version older than it had read",
+        "writes follow reads broken at 0.005 s: process 2 on n2 (line 5) wrote a version older than it had read",
         &["2 read -> [1,2] ok", "2 append 2 ok"],
     );
 }

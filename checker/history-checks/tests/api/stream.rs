@@ -116,7 +116,7 @@ fn consumer_neither_goes_back_nor_skips_what_others_got() {
     // It resumes at an offset, perhaps on another node.
     invalid(&(read() + &poll(3, "4", "[[9,12]]")), "poll skip: offset 5", &culprits);
     let culprits = ["3 poll -> [[3,10]] ok"];
-    let back = "back to offset 3 process 3 on n3 polled offset 3";
+    let back = "back to offset 3 process 3 on n3 (line 9) polled offset 3";
     invalid(&(read() + &poll(3, "4", "[[3,10]]")), back, &culprits);
     let text = read() + &poll(3, "null", "[[3,10]]") + &poll(3, "null", "[[3,10]]");
     invalid(&text, "It had got offset 3 before", &[culprits[0]; 2]);

@@ -40,7 +40,7 @@ fn element_that_is_never_dequeued_is_lost() {
     check_invalid(
         Model::TotalQueue,
         &(text.clone() + &dequeue(3, "null")),
-        "After that process 3 on n3 found the queue empty",
+        "After that process 3 on n3 (line 7) found the queue empty",
         &culprits,
     );
     // Put in twice, out once.
@@ -66,7 +66,7 @@ fn unexpected_elements_are_violations_and_duplicates_are_reported() {
     let twice = enqueue(1, "7") + &dequeue(2, "7") + &dequeue(3, "7");
     let report = check_valid(Model::TotalQueue, &twice);
     assert_eq!(metric(&report, "duplicated"), 1);
-    let words = "7 came out of process 2 on n2 and again of process 3 on n3";
+    let words = "7 came out of process 2 on n2 (line 3) and again of process 3 on n3 (line 5)";
     assert!(report.detail.contains(words), "{}", report.detail);
 }
 

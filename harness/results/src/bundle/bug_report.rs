@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use checker::analysis::{Class, RunVerdict};
 use checker::linearizability;
 use checker::properties::faults_effective;
-use checker::report::{Report, Violation};
-use checker::verdict::{FaultReport, OperationReport, Verdict};
+use checker::report::{OperationReport, Report, Violation};
+use checker::verdict::{FaultReport, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code, message};
 use regex::Regex;
@@ -237,7 +237,7 @@ fn operations(about: &About, violation: &Violation) -> String {
 }
 
 fn row(operation: &OperationReport) -> String {
-    let OperationReport { process, node, operation, outcome, invoked, completed } = operation;
+    let OperationReport { process, node, operation, outcome, invoked, completed, .. } = operation;
     let completed = completed.map_or_else(String::new, |time| format!("{} s", seconds(time)));
     // `cas 1 -> 2` is what was asked, `read -> 1` has the response.
     let (request, value) = match operation.split_once(" -> ") {

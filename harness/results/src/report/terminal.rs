@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use checker::analysis::RunVerdict;
-use checker::report::Violation;
+use checker::report::{OperationReport, Violation};
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
@@ -169,25 +169,31 @@ pub(super) fn proof(violation: &Violation, screen: &Screen) -> String {
     for step in &violation.explanation {
         let _ = writeln!(text, "  - {step}");
     }
-    if !violation.operations.is_empty() {
-        let mut table =
-            table(&["  invoked", "completed", "process", "node", "operation", "outcome"], screen);
-        for operation in &violation.operations {
-            let completed = operation
-                .completed
-                .map_or_else(|| "…".to_string(), |end| format!("{} s", seconds(end)));
-            table.add_row([
-                format!("  {} s", seconds(operation.invoked)),
-                completed,
-                operation.process.to_string(),
-                operation.node.clone().unwrap_or_default(),
-                operation.operation.clone(),
-                operation.outcome.clone(),
-            ]);
-        }
+    if let Some(first) = violation.operations.first() {
+        let noun = first.client().noun();
+        let mut header = vec!["  invoked", "completed", noun, "node", "operation", "outcome"];
+        header.extend(first.line().map(|_| "line"));
+        let mut table = table(&header, screen);
+        table.add_rows(violation.operations.iter().map(operation_cells));
         let _ = writeln!(text, "{}", table.trim_fmt());
     }
     text
+}
+
+/// Formats an operation of a proof as a row. Only one of a history file has a line.
+fn operation_cells(operation: &OperationReport) -> Vec<String> {
+    let completed =
+        operation.completed.map_or_else(|| "…".to_string(), |end| format!("{} s", seconds(end)));
+    let mut cells = vec![
+        format!("  {} s", seconds(operation.invoked)),
+        completed,
+        operation.client().id(),
+        operation.node.clone().unwrap_or_default(),
+        operation.operation.clone(),
+        operation.outcome.clone(),
+    ];
+    cells.extend(operation.line().map(|line| line.to_string()));
+    cells
 }
 
 /// Formats the end of the report: the verdict, remarks, and how to repeat the run.

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use checker::report::{Fingerprint, Violation};
-use checker::verdict::{FailureReason, FaultReport, OperationReport, OutcomeCounts};
+use checker::report::{Fingerprint, OperationReport, Violation};
+use checker::verdict::{FailureReason, FaultReport, OutcomeCounts};
 
 use super::*;
 
@@ -30,6 +30,7 @@ pub(super) fn run_verdict(verdict: Verdict) -> RunVerdict {
                 outcome: "ok".into(),
                 invoked: 1_900_000_000,
                 completed: Some(2_000_000_000),
+                source: None,
             }],
             cycle: vec![],
             outage: None,

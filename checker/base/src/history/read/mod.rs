@@ -38,6 +38,7 @@ pub use self::options::read_options::{ReadOptions, Tuples};
 use self::syntax::encoding::Stream;
 use self::syntax::text::Text;
 use super::History;
+use super::clients::ClientTable;
 use super::operation::Malformed;
 use super::pairing::Pairing;
 use super::sessions::Continued;
@@ -146,7 +147,7 @@ fn read_json_lines(mut source: Source, path: &Path) -> Result<History, Error> {
     let Reader { mut pairing, continued, .. } = reader;
     let applied = continued.apply(&mut pairing.history);
     applied.map_err(|malformed| Error::Malformed { path: path.into(), malformed })?;
-    Ok(pairing.history)
+    Ok(pairing.finish_file(ClientTable::default()))
 }
 
 /// How many chunks of a batch each thread parses.

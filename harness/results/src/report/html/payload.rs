@@ -12,7 +12,7 @@ use std::ops::Range;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::analysis::{Class, RunVerdict};
-use checker::history::{Outcome, ValueId};
+use checker::history::{Client, Outcome, Source, ValueId, View};
 use checker::report::Violation;
 use faultline_base::sanitize::shortened;
 use flate2::Compression;
@@ -40,7 +40,8 @@ pub(super) fn payload(run_data: &RunData, run_verdict: &RunVerdict, quotes: &Quo
     let tick = tick(run_data.end);
     let mut columns = Columns { tick, ..Columns::default() };
     let shown = shown(run_data, run_verdict);
-    let names = operations(run_data, shown.clone(), &mut columns);
+    let mut names = operations(run_data, shown.clone(), &mut columns);
+    names["client"] = sources(run_data, shown.clone(), &mut columns).into();
     copies(run_data, run_verdict, &shown, &mut columns);
     let message_names = messages(run_data, &mut columns);
     let phases = run_data.phases.iter().map(|(name, time)| json!([name, time / tick]));
@@ -102,7 +103,7 @@ fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) ->
         let name = |text: &str| shortened(text, NAME_CHARS_MAX);
         let key = view.operation().key;
         let row = [
-            view.operation().process,
+            process(view),
             functions.number(view.f(), || name(view.f())),
             view.last_node().map_or(0, |node| nodes.number(node, || name(node))),
             view.error().map_or(0, |error| errors.number(error, || name(error))),
@@ -129,6 +130,38 @@ fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) ->
         "f": functions.texts, "node": nodes.texts, "error": errors.texts, "key": keys.texts,
         "value": values.texts,
     })
+}
+
+/// Returns the process of an operation. A file of processes keeps its own numbers.
+fn process(view: View<'_>) -> u32 {
+    match view.client() {
+        Client::Process(process) => process as u32,
+        Client::Named(_) | Client::Unnamed => view.operation().process,
+    }
+}
+
+/// Adds the column `line` to the operations of a history file, and `client` unless that file has
+/// processes. Returns the names of the clients.
+fn sources(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) -> Vec<String> {
+    let mut names = Names::default();
+    let mut lines = Vec::new();
+    let mut clients = Vec::new();
+    for Source { client, line } in shown.map_while(|place| run_data.history.view(place).source()) {
+        lines.push(line as u32);
+        match client {
+            Client::Process(_) => {}
+            Client::Named(name) => {
+                clients.push(names.number(name.clone(), || shortened(&name, NAME_CHARS_MAX)));
+            }
+            Client::Unnamed => clients.push(0),
+        }
+    }
+    for (name, column) in [("line", lines), ("client", clients)] {
+        if !column.is_empty() {
+            columns.column(name, column);
+        }
+    }
+    names.texts
 }
 
 /// Adds two columns to the operations: the number of disks that held each write plus 1, and whether

@@ -4,8 +4,7 @@
 use std::fmt::Write;
 
 use checker::analysis::{Class, RunVerdict};
-use checker::report::Violation;
-use checker::verdict::OperationReport;
+use checker::report::{OperationReport, Violation};
 use faultline_base::console::counted;
 use faultline_base::sanitize::html as escape;
 
@@ -176,8 +175,7 @@ fn row(
     operation: &OperationReport,
     time: &BentTime,
 ) -> String {
-    let node = operation.node.as_ref().map_or_else(String::new, |node| format!(" on {node}"));
-    let who = escape(&format!("process {}{node}", operation.process));
+    let who = escape(&operation.describe_process());
     let who = match run_data.find(operation.process, operation.invoked) {
         Some(place) => format!("<a href=\"#op={place}\">{who}</a>"),
         None => who,
@@ -216,8 +214,8 @@ fn cycle(violation: &Violation) -> String {
         };
         let _ = write!(
             html,
-            "<div><b>T{number}</b> process {} <code>{}</code></div>{next}",
-            operation.process,
+            "<div><b>T{number}</b> {} <code>{}</code></div>{next}",
+            escape(&operation.client().to_string()),
             escape(&operation.operation)
         );
     }

@@ -1,13 +1,11 @@
 //! Explains why an operation fits no state in which its object may have been.
 
 use checker_base::history::{self, Exchange, Exchanges, History, Outcome, ValueId};
-use checker_base::report::{Fingerprint, Violation};
+use checker_base::report::{Fingerprint, OperationReport, Violation};
 use checker_base::specification::Specification;
 use checker_base::text::{
-    describe_interval, describe_process, describe_value, name, object_name, operation_report,
-    seconds,
+    describe_interval, describe_process, describe_value, name, object_name, seconds,
 };
-use checker_base::verdict::OperationReport;
 
 use super::super::explain::possible_states;
 use super::state_sets::{Ending, Kind};
@@ -128,7 +126,7 @@ impl<S: Specification + ?Sized> Evidence<'_, S> {
         places.sort_unstable();
         let report = |place: u32| OperationReport {
             operation: self.describe(place),
-            ..operation_report(self.history.view(place as usize))
+            ..OperationReport::of(self.history.view(place as usize))
         };
         places.into_iter().map(report).collect()
     }

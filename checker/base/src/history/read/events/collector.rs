@@ -18,6 +18,7 @@ use super::collected::Collected;
 use super::last_line::LastWord;
 use super::order::{NO_TIME, Order};
 use super::partial_event::PartialEvent;
+use crate::history::clients::{ClientTable, Naming};
 use crate::history::names::NONE;
 use crate::history::operation::Malformed;
 use crate::history::operation::rows::Layout;
@@ -64,6 +65,7 @@ pub(crate) struct Collector<'a> {
     /// The events of the nemesis. Each has a placeholder in `events`, and is taken out by `pair`.
     nemesis: Vec<Option<Event>>,
     order: Order,
+    clients: ClientTable,
     last_index: Option<u64>,
     /// The first event without a process.
     without_process: Option<Place>,
@@ -91,6 +93,7 @@ impl<'a> Collector<'a> {
             events: Vec::new(),
             nemesis: Vec::new(),
             order: Order::default(),
+            clients: ClientTable::default(),
             last_index: None,
             without_process: None,
             has_process: false,
@@ -181,6 +184,11 @@ impl<'a> Collector<'a> {
         events.iter().for_each(|event| self.order.see(event));
         self.events = events;
         self.has_process = true;
+    }
+
+    /// Takes note of what the file calls the processes of its events.
+    pub(crate) fn name_clients(&mut self, clients: ClientTable) {
+        self.clients = clients;
     }
 
     /// Returns what was assumed about the file, to add to it.
@@ -304,18 +312,21 @@ impl<'a> Collector<'a> {
         {
             return Err(self.no_event(place, "missing field `process`"));
         }
+        if !self.has_process {
+            self.name_clients(ClientTable::new(Naming::Names(FxHashMap::default())));
+        }
 
         self.unite_whole_numbers();
         self.split_tuples();
         self.name_timeouts();
 
         let events = std::mem::take(&mut self.events);
-        let ordered = std::mem::take(&mut self.order).apply(events);
+        let ordered = std::mem::take(&mut self.order).apply(events, &mut self.clients);
         let (events, continued) =
             ordered.map_err(|(place, reason)| self.malformed(place, &reason))?;
         let has_outcomes = self.pair(events)?;
 
-        let mut history = self.pairing.history;
+        let mut history = self.pairing.finish_file(self.clients);
         let malformed = |malformed| Error::Malformed { path: self.path.into(), malformed };
         continued.apply(&mut history).map_err(malformed)?;
         if let Some(layout) = self.layout {

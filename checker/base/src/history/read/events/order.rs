@@ -16,6 +16,7 @@ use rayon::prelude::*;
 
 use super::collected::{Collected, Misplaced};
 use super::sessions::{Operations, Processes};
+use crate::history::clients::ClientTable;
 use crate::history::sessions::Continued;
 
 /// Stands for a time that is not known.
@@ -60,21 +61,29 @@ impl Order {
         self.backwards = self.backwards.saturating_mul(factor);
     }
 
-    /// Puts the events in order, with times that never decrease.
-    pub(crate) fn apply(self, events: Vec<Collected>) -> Result<Ordered, Misplaced> {
+    /// Puts the events in order, with times that never decrease. Adds new processes to `clients`.
+    pub(crate) fn apply(
+        self,
+        events: Vec<Collected>,
+        clients: &mut ClientTable,
+    ) -> Result<Ordered, Misplaced> {
         let is_disordered = match self.backwards {
             0 => false,
             1..=JITTER_NS => self.has_exact_times || are_grouped_by_client(&events),
             _ => true,
         };
         if self.has_operations || is_disordered {
-            return self.by_times(events);
+            return self.by_times(events, clients);
         }
         Ok((raised(events), self.continued))
     }
 
     /// Sorts the events by their times, and gives overlapping operations processes of their own.
-    fn by_times(&self, mut events: Vec<Collected>) -> Result<Ordered, Misplaced> {
+    fn by_times(
+        &self,
+        mut events: Vec<Collected>,
+        clients: &mut ClientTable,
+    ) -> Result<Ordered, Misplaced> {
         complete_times(&mut events)?;
         let operations = Operations::of(&events, self.has_operations)?;
 
@@ -98,7 +107,11 @@ impl Order {
             if collected.is_client() {
                 let process = processes.of(collected.event.event_type, place);
                 let full = || (collected.place, "more than 2^32 - 1 processes".into());
-                collected.event.process = process.ok_or_else(full)?;
+                let process = process.ok_or_else(full)?;
+                if !collected.is_completion() {
+                    clients.add_process(process.into(), collected.event.process.into());
+                }
+                collected.event.process = process;
             }
             Ok(collected)
         });

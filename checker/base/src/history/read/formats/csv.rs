@@ -151,7 +151,7 @@ pub(crate) fn read(
         return Err(events.no_event(place, &reason));
     }
     events.expect_whole_floats();
-    entries.finish().map_err(|reason| events.no_event(Place::row(head.line), &reason))
+    entries.finish(events).map_err(|reason| events.no_event(Place::row(head.line), &reason))
 }
 
 /// Passes on each row below the line `head`, and whether it lacks its newline. Returns the place of

@@ -35,7 +35,7 @@ pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
             Err(wrong) => return Err(text.error(&wrong)),
         }
     }
-    entries.finish().map_err(|reason| events.no_event(Place::line(1), &reason))
+    entries.finish(events).map_err(|reason| events.no_event(Place::line(1), &reason))
 }
 
 /// Skips the blanks and the comma before the next object. Returns whether one should follow.

@@ -6,6 +6,7 @@ use super::evaluate::{Evaluator, Record, intern, is_true, parse, unexpected, unq
 use super::notes::{Notes, UNSURE_MISMATCH};
 use super::paths::Other;
 use crate::escape::name;
+use crate::history::clients::Naming;
 use crate::history::names::NONE;
 use crate::history::origin::Origin;
 use crate::history::pairing::{ClientEvent, process_number};
@@ -105,6 +106,7 @@ impl<'m> Events<'m> {
         self.origin.succeeds_by_default =
             !self.mapping.rules.has(Key::Ok) && !self.mapping.rules.has(Key::Outcome);
         *collector.origin() = self.origin;
+        collector.name_clients(self.processes.into_clients(self.clients.naming()));
         collector.take_all(self.events, self.tables, !self.mapping.rules.has(Key::Invocation));
         Ok(())
     }
@@ -483,6 +485,16 @@ impl Clients {
             self.numbers.insert(client.into(), number);
         }
         number
+    }
+
+    /// Returns what the numbers stand for.
+    fn naming(self) -> Naming {
+        if self.next == 0 {
+            return Naming::Numbers;
+        }
+        let names =
+            self.numbers.iter().map(|(json, number)| ((*number).into(), unquoted(json).into()));
+        Naming::Names(names.collect())
     }
 
     fn take_unused(&mut self) -> u32 {

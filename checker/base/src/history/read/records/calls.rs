@@ -6,6 +6,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 
 use super::record::{Clients, Record, Records};
+use crate::history::clients::{ClientTable, Naming};
 use crate::history::origin::Origin;
 use crate::history::read::events::collector::{Collector, Line};
 use crate::history::read::events::order::NO_TIME;
@@ -134,6 +135,10 @@ impl<'a> Calls<'a> {
         };
         events.push_call(line);
         Ok(())
+    }
+
+    pub(crate) fn into_clients(self) -> ClientTable {
+        self.processes.into_clients(self.clients.naming())
     }
 
     /// Takes the time of an event: `time`, or the field with this role.
@@ -281,6 +286,8 @@ pub(crate) struct Processes {
     used: FxHashSet<u64>,
     /// How many numbers after [`FIRST_SPARE`] are taken.
     spare: u64,
+    /// The client of each process that has another number.
+    renumbered: FxHashMap<u64, u64>,
 }
 
 /// Where the numbers begin that are no client's.
@@ -299,6 +306,9 @@ impl Processes {
             }
             process
         });
+        if process != client {
+            self.renumbered.insert(process, client);
+        }
         self.of_clients.insert(client, process);
         self.busy.insert(process);
         process
@@ -306,6 +316,10 @@ impl Processes {
 
     pub(crate) fn end(&mut self, process: u64) {
         self.busy.remove(&process);
+    }
+
+    pub(crate) fn into_clients(self, naming: Naming) -> ClientTable {
+        ClientTable { naming, renumbered: self.renumbered }
     }
 }
 

@@ -114,8 +114,14 @@ impl<'a> Entries<'a> {
         Ok(())
     }
 
-    /// Checks at the end of a file what no single line shows.
-    pub(crate) fn finish(&self) -> Result<(), String> {
-        self.operations.finish()
+    /// Checks at the end of a file what no single line shows, and passes on its clients.
+    pub(crate) fn finish(self, events: &mut Collector<'_>) -> Result<(), String> {
+        self.operations.finish()?;
+        let clients = match self.calls {
+            Some(calls) => calls.into_clients(),
+            None => self.operations.into_clients().unwrap_or_default(),
+        };
+        events.name_clients(clients);
+        Ok(())
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::record::{Clients, Record};
+use crate::history::clients::ClientTable;
 use crate::history::read::events::collector::{Collector, Line};
 use crate::history::read::interpretation::column::is_read;
 use crate::history::read::interpretation::fields::Role;
@@ -120,6 +121,11 @@ impl Operations {
             ));
         }
         self.times.finish()
+    }
+
+    /// Returns the clients, if the file had an operation.
+    pub(super) fn into_clients(self) -> Option<ClientTable> {
+        self.has_end.map(|_| ClientTable::new(self.clients.naming()))
     }
 }
 

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use serde_json::{Map, Value};
 
+use crate::history::clients::Naming;
 use crate::history::operation::rows::Layout;
 use crate::history::origin::Origin;
 use crate::history::read::interpretation::fields::{Fields, Role};
@@ -230,5 +231,13 @@ impl Clients {
             other => crate::history::number::natural(&other)
                 .ok_or_else(|| format!("its client is {other}, not a number or a name")),
         }
+    }
+
+    /// Returns what the numbers stand for.
+    pub(crate) fn naming(self) -> Naming {
+        if self.names.is_empty() && self.anonymous == 0 {
+            return Naming::Numbers;
+        }
+        Naming::Names(self.names.into_iter().map(|(name, number)| (number, name.into())).collect())
     }
 }

@@ -75,6 +75,13 @@ function describe({ operations, names }, i) {
   return isResult ? `${f} → ${value}` : `${f} ${value}`;
 }
 
+/** Who did an operation, as its history calls them: `process 4`, `client alice`. */
+function clientOf({ operations, names }, i) {
+  if (!operations.client) return `process ${operations.process[i]}`;
+  const name = nameOf(names.client, operations.client[i]);
+  return name ? `client ${name}` : "an unnamed client";
+}
+
 function valueOf({ operations, names }, i) {
   const value = operations.value[i];
   if (value === 0) return "";
@@ -83,7 +90,8 @@ function valueOf({ operations, names }, i) {
 
 /**
  * Marks the operations that a search leaves out. Every word must occur in the operation: in its
- * name, key, node, outcome, error or value. `p4` is process 4. Returns null if all are shown.
+ * name, key, node, outcome, error or value. `p4` is process or client 4, and any other client has
+ * its name. Returns null if all are shown.
  */
 function leftOut({ operations, names }, search) {
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
@@ -95,15 +103,26 @@ function leftOut({ operations, names }, search) {
     const values = hits(names.value);
     const outcome = OUTCOMES.map((name) => name === word);
     const number = /^\d+$/.test(word) ? Number(word) + 1 : -1;
-    const process = /^p\d+$/.test(word) ? Number(word.slice(1)) : -1;
+    const isByClient = matchesClient({ operations, names }, word);
     for (let i = 0; i < hidden.length; i++) {
       const value = operations.value[i];
       const isHit =
         f[operations.f[i]] || key[operations.key[i]] || node[operations.node[i]] ||
         error[operations.error[i]] || outcome[operations.outcome[i]] || value === number ||
-        operations.process[i] === process || (value >= FIRST_TEXT && values[value - FIRST_TEXT]);
+        isByClient(i) || (value >= FIRST_TEXT && values[value - FIRST_TEXT]);
       if (!isHit) hidden[i] = 1;
     }
   }
   return hidden;
+}
+
+/** Returns a test of whether a word of a search names the client of an operation. */
+function matchesClient({ operations, names }, word) {
+  if (!operations.client) {
+    const process = /^p\d+$/.test(word) ? Number(word.slice(1)) : -1;
+    return (i) => operations.process[i] === process;
+  }
+  // A number alone is a value.
+  const words = names.client.map((name) => (/^\d+$/.test(name) ? `p${name}` : name.toLowerCase()));
+  return (i) => words[operations.client[i] - 1] === word;
 }

@@ -7,8 +7,10 @@ const ROWS_HEIGHT_MAX = 420;
 const byNames = new Intl.Collator(undefined, { numeric: true }).compare;
 
 /** Distributes operations over rows, so that none covers another one. */
-function arrange(recording, group, hidden) {
+function arrange(recording, chosen, hidden) {
   const { operations, names } = recording;
+  // The processes of a file with clients are not in that file.
+  const group = chosen === "process" && operations.client ? "client" : chosen;
   const rowFor = group === "process" ? byProcess(operations) : byName(operations, group);
   const rowOf = new Uint32Array(operations.rows);
   const rows = [];

@@ -216,10 +216,11 @@ function describeInFull(view, i) {
   const [key, node, error] = ["key", "node", "error"].map(name);
   const outcome = OUTCOMES[operations.outcome[i]];
   const disks = (copies) => `durable on ${copies} of ${recording.disks} disks when acknowledged`;
+  const line = operations.line ? ` (line ${operations.line[i]})` : "";
   const took = outcome === "open" ? "" : ` after ${duration(view, operations.took[i])}`;
   return [
     describe(recording, i) + (key && ` of ${key}`),
-    `process ${operations.process[i]}${node && ` on ${node}`}`,
+    `${clientOf(recording, i)}${node && ` on ${node}`}${line}`,
     `${seconds(view, operations.invoked[i])}, ${outcome}${took}${error && `: ${error}`}`,
     ...(operations.copies[i] > 0 ? [disks(operations.copies[i] - 1)] : []),
   ];
@@ -227,6 +228,7 @@ function describeInFull(view, i) {
 
 function connectTools(view, shown, operations, selection) {
   const { recording } = view;
+  if (recording.operations.client) element("group").options[0].label = "client";
   for (const name of recording.names.f) element("function").append(new Option(name, name));
   const filter = () => {
     const f = recording.names.f.indexOf(element("function").value) + 1;

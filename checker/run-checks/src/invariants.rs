@@ -27,6 +27,9 @@ pub struct Counterexample {
     pub expression: String,
     /// The peer that they are about.
     pub peer: Option<String>,
+    /// Whether the invariant is a `never_decreases` that also holds across restarts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub across_restarts: bool,
     /// The sample that `sample` contradicts, unless that is a false condition.
     pub earlier: Option<Sample>,
     /// The sample that made the violation certain.
@@ -97,11 +100,13 @@ fn report(
     found: Vec<Counterexample>,
     totals: &BTreeMap<String, Totals>,
 ) -> Report {
-    let (exempt, found): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| it.is_exempt(history));
+    let mut exemptions = Vec::new();
     let mut names = Vec::new();
     let mut violations = Vec::new();
     for counterexample in found {
-        if !names.contains(&name(&counterexample.name)) {
+        if let Some(node) = counterexample.exempting_loss(history) {
+            exemptions.push(counterexample.exemption(node));
+        } else if !names.contains(&name(&counterexample.name)) {
             names.push(name(&counterexample.name));
             violations.push(counterexample.violation());
         }
@@ -118,11 +123,7 @@ fn report(
             remarks.push(format!("{} {gap}", name(invariant)));
         }
     }
-    for counterexample in &exempt {
-        let invariant = name(&counterexample.name);
-        let for_peer = counterexample.for_peer();
-        remarks.push(format!("{invariant} was not checked{for_peer} after it lost its data"));
-    }
+    remarks.extend(exemptions);
     let detail = remarks.join("; ");
 
     let evaluations: BTreeMap<_, _> =
@@ -168,11 +169,33 @@ impl Totals {
 }
 
 impl Counterexample {
-    /// What a node knows of a peer, such as its match index, may start over with that peer's data.
-    fn is_exempt(&self, history: &History) -> bool {
-        disk_losses(history).iter().any(|(node, during)| {
-            self.peer.as_deref() == Some(node) && *during.start() <= self.sample.time
-        })
+    /// Returns the node whose loss of its data explains the samples. What a node knows of a peer,
+    /// such as its match index, may start over with that peer's data. So may its own term.
+    fn exempting_loss<'a>(&self, history: &'a History) -> Option<&'a str> {
+        let mut losses = disk_losses(history).into_iter();
+        let (node, _) = losses.find(|(node, during)| {
+            let has_begun = *during.start() <= self.sample.time;
+            let is_of_peer = self.peer.as_deref() == Some(node);
+            has_begun && (is_of_peer || self.spans_restart_of(node, *during.end()))
+        })?;
+        Some(node)
+    }
+
+    /// Whether a node's sample from before a time is compared with one of a later process.
+    fn spans_restart_of(&self, node: &str, time: u64) -> bool {
+        let Some(earlier) = &self.earlier else { return false };
+        let has_restarted = earlier.incarnation != self.sample.incarnation;
+        self.across_restarts && self.sample.node == node && has_restarted && earlier.time <= time
+    }
+
+    /// Says what the loss of a node's data has left unchecked.
+    fn exemption(&self, node: &str) -> String {
+        let invariant = name(&self.name);
+        if self.peer.as_deref() == Some(node) {
+            format!("{invariant} was not checked{} after it lost its data", self.for_peer())
+        } else {
+            format!("{invariant} started over on {} after it lost its data", name(node))
+        }
     }
 
     fn for_peer(&self) -> String {
@@ -236,6 +259,28 @@ mod tests {
         let report = check(&of_nemesis(lines)).unwrap();
         assert!(report.detail.starts_with("violated: a, b; b was not checked for peer n2"));
         assert_eq!(Vec::from_iter(report.violations.iter().map(|it| it.time)), [Some(1), Some(7)]);
+    }
+
+    #[test]
+    fn durable_number_may_start_over_only_with_the_wipe_of_its_own_node() {
+        let verdict = |node: &str, before: u64, after: u64| {
+            let earlier = Sample { node: node.into(), time: before, ..Sample::default() };
+            let sample = Sample { incarnation: 1, time: after, ..earlier.clone() };
+            let earlier = Some(earlier);
+            let found =
+                Counterexample { across_restarts: true, earlier, sample, ..Default::default() };
+            let wipe = nemesis("wipe", r#"{"nodes":[{"node":"n2"}]}"#);
+            let lines = vec![
+                Event { time: 5, fault: Some("f1".into()), ..wipe },
+                nemesis("invariant-violated", &json!(found).to_string()),
+                nemesis("invariants", r#"{"a":{"evaluations":9}}"#),
+            ];
+            check(&of_nemesis(lines)).unwrap().verdict
+        };
+        assert_eq!(verdict("n2", 4, 6), Verdict::Valid);
+        for (node, before, after) in [("n1", 4, 6), ("n2", 3, 4), ("n2", 6, 7)] {
+            assert_eq!(verdict(node, before, after), Verdict::Invalid, "{node} {before}");
+        }
     }
 
     #[test]

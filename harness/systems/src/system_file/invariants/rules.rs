@@ -41,6 +41,9 @@ pub(super) struct Invariant {
     holds: Option<Expression>,
     /// A number that does not decrease until the node restarts.
     never_decreases: Option<Expression>,
+    /// Whether `never_decreases` also holds across restarts, as for a term that is stored on disk.
+    #[serde(default)]
+    pub(super) across_restarts: bool,
     /// A value that is the same on all nodes, at all times.
     agree: Option<Expression>,
     /// Only responses with the same value of this are compared, such as those of one term.
@@ -120,7 +123,10 @@ impl Invariant {
             Rule::Holds if self.per.is_some() => {
                 Err("`per` applies only to `never_decreases` and `agree`".into())
             }
-            Rule::NeverDecreases if !sees_restarts => {
+            Rule::Holds | Rule::Agree if self.across_restarts => {
+                Err("`across_restarts` applies only to `never_decreases`".into())
+            }
+            Rule::NeverDecreases if !sees_restarts && !self.across_restarts => {
                 Err("`never_decreases` applies only to nodes that Faultline starts, because it \
                      must know of every restart"
                     .into())

@@ -38,6 +38,19 @@ fn number_is_compared_within_one_process() {
 }
 
 #[test]
+fn durable_number_is_compared_across_restarts_and_excluded_samples() {
+    let invariant = "never_decreases: body.a, across_restarts: true, when: body.a > 0";
+    for (responses, expected) in [
+        ("n1 1 a: 5; n2 1 a: 4; n1 2 a: 5; n1 3 a: 6", &[][..]),
+        ("n1 1 a: 5; n1 2 a: 0; n1 2 a: 4", &[2_u64]),
+        // A wipe may exempt the first, so each restart has its own counterexample.
+        ("n1 1 a: 5; n1 2 a: 4; n1 3 a: 3", &[1, 2]),
+    ] {
+        assert_eq!(track(invariant, responses).0, expected, "{responses}");
+    }
+}
+
+#[test]
 fn each_peer_is_compared_while_the_node_leads_one_term() {
     let invariant = "when: body.t > 0, never_decreases: 'body[peer.name]', per: body.t";
     let responses = "n1 1 t: 1, p: 9, q: 5; n1 1 t: 2, p: 3, q: 3; n1 1 t: 0;
@@ -84,6 +97,7 @@ fn errors_of_the_section_name_their_cause() {
         ("exec: [x]", "a1: { holds: true }", "no digits"),
         ("exec: [x]", "a: { holds: true, agree: 1 }", "exactly one of"),
         ("exec: [x]", "a: { holds: true, per: 1 }", "`per` applies only"),
+        ("exec: [x]", "a: { agree: 1, across_restarts: true }", "`across_restarts` applies only"),
         ("exec: [x]", "a: { never_decreases: 1 }", "every restart"),
     ] {
         let yaml = format!("{{ {keys}, invariants: {{ {invariants} }} }}");

@@ -28,6 +28,9 @@ pub(super) struct Response<'a> {
 /// The name of the peer that a sample is about, if the invariant uses `peer`.
 type Peer = Option<String>;
 
+/// The node and the incarnation of a sample, if the invariant holds across restarts.
+type Restart = Option<(String, u64)>;
+
 /// An invariant, with the samples that later ones are compared with.
 #[derive(Debug)]
 pub(super) struct Tracker {
@@ -40,8 +43,8 @@ pub(super) struct Tracker {
     /// For `agree`: the first sample of each value of `per`, and those values, oldest first.
     first: BTreeMap<(String, Peer), Sample>,
     groups: VecDeque<(String, Peer)>,
-    /// A fault may exempt the counterexample of one peer, so each gets its own.
-    violated: BTreeSet<Peer>,
+    /// A fault may exempt the counterexample of one peer or of one restart, so each gets its own.
+    violated: BTreeSet<(Peer, Restart)>,
 }
 
 impl Tracker {
@@ -107,7 +110,10 @@ impl Tracker {
     ) -> Result<Option<Counterexample>, String> {
         let Some((rule, sample)) = self.sample(response, scope)? else {
             self.totals.excluded += 1;
-            self.last.remove(&(response.node.into(), peer));
+            // `when` may exclude a node while it starts, which must not hide what it has forgotten.
+            if !self.invariant.across_restarts {
+                self.last.remove(&(response.node.into(), peer));
+            }
             return Ok(None);
         };
         let earlier = match rule {
@@ -125,7 +131,14 @@ impl Tracker {
         if !is_violated {
             return Ok(None);
         }
-        let is_first_violation = self.violated.insert(peer.clone());
+        let across_restarts = self.invariant.across_restarts;
+        let has_restarted = earlier.as_ref().is_some_and(|it| it.incarnation != sample.incarnation);
+        let restart = if across_restarts && has_restarted {
+            Some((sample.node.clone(), sample.incarnation))
+        } else {
+            None
+        };
+        let is_first_violation = self.violated.insert((peer.clone(), restart));
         if !is_first_violation {
             return Ok(None);
         }
@@ -135,6 +148,7 @@ impl Tracker {
         let mut found = Counterexample::default();
         found.name = self.name.clone();
         found.peer = peer;
+        found.across_restarts = across_restarts;
         found.earlier = earlier;
         found.sample = sample;
         found.expression = expression.source().into();
@@ -166,10 +180,12 @@ impl Tracker {
     }
 
     /// Stores a sample as the last of its node. Returns the previous one if the two can be
-    /// compared: they have the same incarnation and the same `per`.
+    /// compared: they have the same `per`, and no restart lets the number start over.
     fn replace_last(&mut self, sample: &Sample, peer: &Peer) -> Option<Sample> {
         let last = self.last.insert((sample.node.clone(), peer.clone()), sample.clone());
-        last.filter(|last| last.incarnation == sample.incarnation && last.per == sample.per)
+        let last = last.filter(|last| last.per == sample.per)?;
+        let starts_over = last.incarnation != sample.incarnation && !self.invariant.across_restarts;
+        if starts_over { None } else { Some(last) }
     }
 
     /// Returns the first sample with the same `per`. If there is none, stores this one as the

@@ -21,6 +21,7 @@ mod run;
 mod run_file;
 mod run_verdict;
 mod run_warnings;
+mod system_file;
 mod unknown;
 
 use std::path::Path;

@@ -28,7 +28,7 @@ const RECOVERY_WAIT: Duration = Duration::from_secs(10);
 /// system serves at the end.
 pub fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
     let not_serving = if has_recovery_limit { None } else { not_serving(history) };
-    let doubts = [not_serving, state_elsewhere(history), not_understood(history)];
+    let doubts = [not_serving, state_elsewhere(history), unchecked_responses(history)];
     let doubts: Vec<_> = doubts.into_iter().flatten().collect();
     if doubts.is_empty() {
         return None;
@@ -36,23 +36,40 @@ pub fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
     Some(Report::new(NAME, Verdict::Unknown, doubts.join("; ")))
 }
 
-/// Names the kinds of operations that were served before the heal, and only refused after it.
-fn not_serving(history: &History) -> Option<String> {
-    let drive = history.phase("drive")?.time;
-    let heal = history.phase("heal")?.time;
-    let after = || history.views().filter(|operation| operation.invoked_time() >= heal);
+/// Lists the kinds of operations that were served before the heal, and only refused after it.
+pub(crate) fn lost_kinds(history: &History) -> BTreeSet<&str> {
+    let (Some(drive), Some(heal)) = (history.phase("drive"), history.phase("heal")) else {
+        return BTreeSet::new();
+    };
+    let after = || history.views().filter(|operation| operation.invoked_time() >= heal.time);
     let mut unserved: BTreeSet<_> = after().map(|operation| operation.kind()).collect();
     for operation in after().filter(is_served) {
         unserved.remove(operation.kind());
     }
 
     // A kind that was never served says nothing about recovery.
-    let served = history.views().filter(|it| it.invoked_time() >= drive && is_served(it));
-    let lost: BTreeSet<_> = served.map(|it| it.kind()).filter(|f| unserved.contains(f)).collect();
+    let served = history.views().filter(|it| it.invoked_time() >= drive.time && is_served(it));
+    served.map(|it| it.kind()).filter(|f| unserved.contains(f)).collect()
+}
+
+/// Lists the responses that no check could use, unless a fault may have damaged them on their way.
+pub(crate) fn not_understood(history: &History) -> impl Iterator<Item = View<'_>> {
+    let spans = damaging_spans(history);
+    let all = history.views().filter(|it| it.cause() == Some(Cause::NotUnderstood));
+    all.filter(move |operation| {
+        let began = operation.invoked_time();
+        let ended = operation.completed_time().unwrap_or(u64::MAX);
+        !spans.iter().any(|(from, to)| began <= *to && *from <= ended)
+    })
+}
+
+fn not_serving(history: &History) -> Option<String> {
+    let heal = history.phase("heal")?.time;
+    let lost = lost_kinds(history);
     if lost.is_empty() || !recovery::could_recover(history, heal, RECOVERY_WAIT) {
         return None;
     }
-    let last = after().rfind(|operation| lost.contains(operation.kind()))?;
+    let last = history.views().rfind(|operation| lost.contains(operation.kind()))?;
     let kinds: Vec<_> = lost.iter().map(|f| format!("no {}", name(f))).collect();
     Some(format!("the system served {} after the heal{}", kinds.join(" and "), last_error(&last)))
 }
@@ -77,26 +94,14 @@ fn state_elsewhere(history: &History) -> Option<String> {
 }
 
 /// Counts the responses that no check could use. They may hold corrupt data.
-fn not_understood(history: &History) -> Option<String> {
-    let spans = damaging_spans(history);
-    let is_damaged = |operation: &View<'_>| {
-        let began = operation.invoked_time();
-        let ended = operation.completed_time();
-        spans.iter().any(|(from, to)| began <= *to && ended.is_none_or(|ended| *from <= ended))
-    };
-    let mut errors = history.views().filter_map(|operation| {
-        let error = operation.error()?.trim_start_matches(NOT_UNDERSTOOD);
-        if operation.cause() != Some(Cause::NotUnderstood) || is_damaged(&operation) {
-            return None;
-        }
-        Some((operation.f(), error))
-    });
-    let (f, error) = errors.next()?;
+fn unchecked_responses(history: &History) -> Option<String> {
+    let mut operations = not_understood(history);
+    let first = operations.next()?;
     Some(format!(
         "{} could not be checked; the first, to {}: {}",
-        counted(1 + errors.count(), "response"),
-        name(f),
-        printable(error)
+        counted(1 + operations.count(), "response"),
+        name(first.f()),
+        printable(first.error().unwrap_or_default().trim_start_matches(NOT_UNDERSTOOD))
     ))
 }
 

@@ -19,6 +19,7 @@ pub mod outages;
 pub mod warnings;
 
 pub mod availability;
+pub mod client_errors;
 pub mod commands;
 pub mod consensus;
 pub mod convergence;

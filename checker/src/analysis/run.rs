@@ -17,6 +17,7 @@ use super::error::Error;
 use super::evaluate::evaluate;
 use super::outcome::Analysis;
 use super::run_file::RunFile;
+use super::system_file::{Clients, Doubts};
 use super::{injected_statuses, lost_responses, outages, run_warnings};
 use crate::checks::Run;
 use crate::coverage;
@@ -38,17 +39,23 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
 
     // This alone decides the verdict.
     let mut checked = evaluate(&history, &path, model, &settings, Some(&run))?;
-
-    // The rest explains the verdict, and says what it is worth. Both refer to incidents.
-    checked.verdict.incidents = incidents::of_run(&history, &run.demands, &run.calms, &run.host);
-    run_warnings::add(&mut checked.verdict, &history, &run);
-    lost_responses::explain(&mut checked.verdict, &history);
-    injected_statuses::mark(&mut checked.verdict, &history, |changed| {
+    let check = &|changed: &History| {
         let mut settings = settings.clone();
         settings.certify = false;
         settings.measure_power = false;
         evaluate(changed, &path, model, &settings, Some(&run)).ok().map(|it| it.verdict)
-    });
+    };
+    let doubts = Doubts { history: &history, model, settings: &settings, run: &run, check };
+    let clients = doubts.apply(&mut checked.verdict);
+
+    // The rest explains the verdict, and says what it is worth. Both refer to incidents.
+    if clients == Clients::Worked {
+        checked.verdict.incidents =
+            incidents::of_run(&history, &run.demands, &run.calms, &run.host);
+        run_warnings::add(&mut checked.verdict, &history, &run);
+    }
+    lost_responses::explain(&mut checked.verdict, &history);
+    injected_statuses::mark(&mut checked.verdict, &history, check);
     outages::explain(&mut checked.verdict, directory, &history);
     checked.coverage = coverage::reached(&history, &run.traces);
     Ok(Analysis::new(checked, Vec::new(), Vec::new()))

@@ -8,6 +8,9 @@ use checker_base::verdict::{FailureReason, Verdict};
 use super::run_verdict::RunVerdict;
 use crate::checks::{self, Class, Tag, has_tag};
 
+const TRY_SYSTEM_FILE: &str = "run `faultline doctor` on the workload or its system file, to see \
+    each request with its response and the line to change";
+
 /// The most specific reason for an unknown verdict.
 #[derive(Clone, Copy, Debug)]
 pub struct Unknown<'a> {
@@ -21,6 +24,8 @@ pub struct Unknown<'a> {
 enum Explanation {
     /// The harness has named a problem, or was interrupted.
     IncompleteRun,
+    /// The system file may not fit the server, which leaves little to the other checks.
+    SystemFile,
     /// It shows what the system did: a possible violation, or the error of every request.
     Symptom,
     /// A hook failed, which may leave a healthy node unreachable.
@@ -84,6 +89,7 @@ impl<'a> Unknown<'a> {
                     "find out why {hook} failed, make sure that its fault is over, and repeat the run"
                 )
             }
+            None if self.check.attachments.doubts_system_file => TRY_SYSTEM_FILE.into(),
             None if self.is_due_to_host() => "repeat the run with less load on this machine".into(),
             None => checks::next_step(self.check).into(),
         }
@@ -140,6 +146,9 @@ impl Explanation {
     fn of(check: &Report, run: &RunVerdict) -> Self {
         if has_tag(check, Tag::ReportsIncompleteRun) {
             return Self::IncompleteRun;
+        }
+        if check.attachments.doubts_system_file {
+            return Self::SystemFile;
         }
         let has_successes = run.operations.values().any(|counts| counts.ok > 0);
         let has_only_errors = !has_successes && !run.failures.is_empty();

@@ -10,6 +10,8 @@ mod released;
 
 pub use checker_base::options::CheckOptions;
 pub use checker_base::options::Options;
+#[doc(hidden)]
+pub use checker_run_checks::client_errors;
 pub use checker_run_checks::consensus::disk_repairs;
 #[doc(hidden)]
 pub use checker_run_checks::exemptions::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};

@@ -36,6 +36,19 @@ pub struct Demands {
     /// `stream`: whether the log may drop any entry but its last.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub compacted: bool,
+    /// How the system file defines the clients, if it does. Older runs do not say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client: Option<ClientKind>,
+}
+
+/// What decides the outcome of an operation, in a run with a system file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClientKind {
+    /// The rules `ok`, `mismatch` and `fail` of the file.
+    Rules,
+    /// A built-in client or a client adapter.
+    Program,
 }
 
 /// What counts as progress.

@@ -15,4 +15,6 @@ pub mod simulation;
 mod suite;
 mod watch;
 
-pub use self::run::{Finished, Held, Options, Simulated, check_run, run, simulate};
+pub use self::run::{
+    Checkup, Diagnosis, Finished, Held, Options, Simulated, check_run, run, simulate,
+};

@@ -13,11 +13,13 @@ use faultline_results::report::table;
 use faultline_spec::capability::Capability;
 use faultline_spec::workload::fault::Requirement;
 use faultline_spec::workload::{Fault, Workload};
+use faultline_spec::yaml::Setting;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::{Value, json};
 
-use super::IS_OPTIMISED;
+use super::doctor_system::try_system;
 use super::refused::Refused;
+use super::{Exit, IS_OPTIMISED};
 use crate::doctor::{
     OTHER_USER, OTHER_USER_REMEDY, ProbeResult, ProbeSettings, excludes_other_users, missing_for,
     needed_by, refusal,
@@ -27,17 +29,24 @@ use crate::doctor::{
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
 pub(super) struct DoctorArguments {
+    /// A system file, a built-in system, or a workload. Its cluster is started without faults, and
+    /// each probe, each operation and one restart is tried and shown. Without it, this machine is
+    /// examined
+    system: Option<String>,
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
-    out: PathBuf,
-    /// Number of nodes of a run
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=9))]
-    nodes: u32,
-    /// Print the results as JSON
-    #[arg(long)]
+    pub(super) out: PathBuf,
+    /// Number of nodes of a run [default: 5, or with SYSTEM its usual number]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=9))]
+    pub(super) nodes: Option<u32>,
+    /// Set a value as in a workload, such as system.with.fsync=no; repeatable
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument, requires = "system")]
+    pub(super) settings: Vec<Setting>,
+    /// Print the results for this machine as JSON
+    #[arg(long, conflicts_with = "system")]
     json: bool,
     #[command(flatten)]
-    assumed: AssumedMissing,
+    pub(super) assumed: AssumedMissing,
 }
 
 /// Capabilities that are assumed to be missing, for tests.
@@ -63,7 +72,11 @@ impl AssumedMissing {
     }
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 every fault works here, 2 bad usage, 3 some fault does not";
+const EXIT_CODES: &str = "Exit codes: 0 every fault works here, 2 bad usage, 3 some fault does not.
+With SYSTEM: 0 it works, 2 the file is invalid, 3 a response was unexpected, 4 the cluster did not \
+start";
+
+const DEFAULT_NODES: u32 = 5;
 
 /// The limit of `disk` under Docker's default seccomp profile, and its remedy.
 const NO_SHORT_WRITES: (&str, &str) = (
@@ -74,8 +87,16 @@ const NO_SHORT_WRITES: (&str, &str) = (
 const UNOPTIMISED: &str = "This is an unoptimised build. Its checks, clients and \
     searches are several times\nslower. For an optimised one: cargo install --locked --path harness";
 
-pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
-    let probes = arguments.assumed.probes(&arguments.out, arguments.nodes, None);
+pub(super) fn doctor(arguments: &DoctorArguments) -> Exit {
+    match &arguments.system {
+        Some(system) => try_system(system, arguments),
+        None => Ok(examine_machine(arguments)),
+    }
+}
+
+fn examine_machine(arguments: &DoctorArguments) -> ExitCode {
+    let nodes = arguments.nodes.unwrap_or(DEFAULT_NODES);
+    let probes = arguments.assumed.probes(&arguments.out, nodes, None);
     let findings = Capability::ALL.map(|capability| probes.of(capability));
     if arguments.json {
         let json = serde_json::to_string_pretty(&json(&findings));

@@ -16,6 +16,7 @@ mod convert;
 mod detached;
 mod diff;
 mod doctor;
+mod doctor_system;
 mod down;
 mod enter;
 mod explain;
@@ -139,7 +140,7 @@ enum Command {
     Logs(logs::LogsArguments),
     /// Regenerate the reports of a run or history: HTML, JUnit and Markdown
     Report(report::ReportArguments),
-    /// Write a new workload, with comments
+    /// Write a workload that can gate releases, and a system file for your server
     New(new::NewArguments),
     /// Measure how well workloads detect known bugs
     Audit(audit::AuditArguments),
@@ -157,7 +158,7 @@ enum Command {
     Serve(serve::ServeArguments),
     /// Remove old runs
     Prune(prune::PruneArguments),
-    /// Show which faults work on this machine
+    /// Try a system file step by step, or show which faults work on this machine
     Doctor(doctor::DoctorArguments),
     /// Clean up after runs that were killed
     Cleanup(cleanup::CleanupArguments),
@@ -258,7 +259,7 @@ pub(crate) fn main() -> ProcessExitCode {
         Command::Runs(arguments) => runs::runs(&arguments),
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Prune(arguments) => prune::prune(&arguments),
-        Command::Doctor(arguments) => Ok(doctor::doctor(&arguments)),
+        Command::Doctor(arguments) => doctor::doctor(&arguments),
         Command::Cleanup(arguments) => cleanup::cleanup(&arguments),
         Command::Convert(arguments) => convert::convert(&arguments),
         Command::Verify(arguments) => verify::verify(&arguments),

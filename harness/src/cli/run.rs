@@ -354,6 +354,11 @@ impl RunOptions {
         Self { out, seed, publish, packed: compresses, ready, ..Self::default() }
     }
 
+    /// Returns the options of `faultline doctor SYSTEM`.
+    pub(super) fn of_doctor(out: &Path, assumed: &super::doctor::AssumedMissing) -> Self {
+        Self { out: out.into(), assumed: assumed.clone(), ..Self::default() }
+    }
+
     /// Runs workloads with their seeds, one after the other.
     pub(super) fn run(&self, request: &Request<'_>) -> Exit {
         self.prepare(request)?;
@@ -509,7 +514,7 @@ impl RunOptions {
         ReportFiles { junit: Some(junit), summary: self.summary.clone() }
     }
 
-    fn options(&self, request: &Request<'_>, file: &Path, command: String) -> Options {
+    pub(super) fn options(&self, request: &Request<'_>, file: &Path, command: String) -> Options {
         Options {
             out: self.out.clone(),
             programs: request.programs.clone(),
@@ -550,7 +555,8 @@ pub(super) fn runtime() -> Result<tokio::runtime::Runtime, ExitCode> {
     builder.worker_threads(2).enable_all().build().map_err(run_failed)
 }
 
-fn explain_failure(error: &anyhow::Error, command: &str) {
+/// Prints an error, with the log of the node if that did not start.
+pub(super) fn explain_start_failure(error: &anyhow::Error) {
     err!("faultline: {}", sanitize::line(&format!("{error:#}")));
     let start_error = error.chain().find_map(|cause| cause.downcast_ref::<StartError>());
     if let Some(start_error) = start_error {
@@ -560,8 +566,12 @@ fn explain_failure(error: &anyhow::Error, command: &str) {
     if let Some(log) = setup_log {
         err!("{log}");
     }
+}
+
+fn explain_failure(error: &anyhow::Error, command: &str) {
+    explain_start_failure(error);
     err!("faultline: the run failed; again with: {}", sanitize::line(&command));
-    let is_of_node = start_error.is_some() && !error.is::<Shortage>();
+    let is_of_node = error.chain().any(|cause| cause.is::<StartError>()) && !error.is::<Shortage>();
     let culprit = if is_of_node { "a node did not start" } else { "the run failed" };
     err!("verdict      none: {culprit}, and nothing was checked");
 }

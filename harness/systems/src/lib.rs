@@ -14,6 +14,7 @@ mod setup;
 mod status;
 mod system;
 pub mod system_file;
+pub mod transcript;
 
 pub use self::client::Client;
 pub use self::launch::{Launch, NodeStart, Program, RestartPolicy, Stop};

@@ -16,7 +16,7 @@ use super::launch::{Launch, NodeStart, Program, RestartPolicy};
 use super::status::{Members, StateDigest, Status};
 use super::system_file::fault_commands::FaultCommands;
 use super::system_file::suite::InstalledSuite;
-use super::system_file::{Runbook, Sampler};
+use super::system_file::{Runbook, Sampler, SystemFromFile};
 
 /// A system under test.
 #[async_trait]
@@ -113,6 +113,11 @@ pub trait System: Debug + Send + Sync {
 
     /// Opens the connections of a client process. Numbers count from 0.
     fn client(&self, number: usize) -> Box<dyn Client>;
+
+    /// Returns the system as its system file describes it, if it has one.
+    fn system_file(&self) -> Option<&SystemFromFile> {
+        None
+    }
 
     /// Returns the nodes whose data a node sees.
     fn data_owners(&self, _node: &str) -> Vec<String> {

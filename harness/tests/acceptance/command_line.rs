@@ -36,7 +36,7 @@ fn workloads_are_written_validated_and_planned_without_a_run() {
     check(&place, &["validate", "*.yaml", "--set", "system.nodes=0"], 2, &["a cluster has 1 to 9"]);
     place.file("system.yaml", "node: { program: x }\nclients: {}\n");
     check(&place, &["validate", "system.yaml"], 2, &["missing key `ready`"]);
-    check(&place, &["plan", "w.yaml", "--seed", "7"], 0, &["3 nodes", "f4", "node: leader"]);
+    check(&place, &["plan", "w.yaml", "--seed", "7"], 0, &["3 nodes", "f4", "node: all"]);
     let faults = place.output(&["plan", "w.yaml", "--json"]).stdout;
     let faults = String::from_utf8(faults).unwrap();
     assert_eq!(faults.lines().count(), 4, "{faults}");

@@ -79,7 +79,7 @@ fn system_must_work_at_the_end_and_followers_may_refuse() {
 
 #[test]
 fn responses_must_be_understood() {
-    Case::new("garbage", 1).expect(3, &["UNKNOWN evidence", "could not be checked"]);
+    Case::new("garbage", 1).expect(3, &["UNKNOWN evidence", "text garbage"]);
     Case::new("no-zero", 1).expect(3, &["UNKNOWN evidence", "no value after a write of 0"]);
 }
 
@@ -156,5 +156,5 @@ fn wrong_port_is_no_violation() {
         more: "duration: 1s\nexpect: { recovers_within: 1s }\n".into(),
         ..Case::new("none", 1)
     };
-    case.expect(3, &["check the addresses"]);
+    case.expect(3, &["no read ever succeeded", "faultline doctor"]);
 }

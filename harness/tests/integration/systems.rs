@@ -40,7 +40,7 @@ fn new_workload_is_written_for_a_system_file() {
     let new = ["new", "own.yaml", "--system", "system.yaml", "--kind", "counter", "--faults"];
     let with = |faults| [&new[..], &[faults]].concat();
     check(&place, &with("kill"), 0, &["next: faultline run own.yaml"]);
-    assert!(place.read("own.yaml").contains("kill: { node: any }"), "toy has no leader");
+    assert!(place.read("own.yaml").contains("kill: any"), "toy has no leader");
     check(&place, &["validate", "own.yaml"], 0, &[]);
 }
 

@@ -47,7 +47,7 @@ const ALLOWED: [(&str, &[&str]); 6] = [
         &[
             "run/src/on_demand/access.rs",
             "run/src/run/inputs.rs",
-            "src/cli/new.rs",
+            "src/cli/new/mod.rs",
             "src/cli/stored_run.rs",
             "systems/src/system_file/companions.rs",
         ],

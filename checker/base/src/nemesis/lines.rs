@@ -266,6 +266,7 @@ notes! {
     ResponseLost: "response-lost",
     RequestAfterLoss: "request-after-loss",
     Requests: "requests",
+    Exchange: "exchange",
     Role: "role",
     RestStarted: "rest-started",
     RestEnded: "rest-ended",

@@ -73,6 +73,8 @@ pub struct Attachments {
     pub allowed_errors: Vec<String>,
     /// Of `faults-effective`, if it is unknown: the first hook that failed, or its command.
     pub failed_hook: Option<String>,
+    /// Of `evidence`: whether the system file may be why the run is unknown.
+    pub doubts_system_file: bool,
     /// Of `faults-effective`: the files that each power loss damaged, in words, by fault id.
     pub damaged_files: BTreeMap<String, String>,
     /// Of `faults-effective`: the faults of `one_of` that a rule never injected, by its number.

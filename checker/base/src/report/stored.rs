@@ -22,6 +22,7 @@ const LOGGED_CRASHES: &str = "logged_crashes";
 const FORMER_FINGERPRINTS: &str = "former_fingerprints";
 const ALLOWED_ERRORS: &str = "allowed_errors";
 const FAILED_HOOK: &str = "failed_hook";
+const DOUBTS_SYSTEM_FILE: &str = "doubts_system_file";
 const DAMAGED_FILES: &str = "damaged_files";
 const NEVER_INJECTED: &str = "never_injected";
 const FROM_INJECTED_STATUS: &str = "from_injected_status";
@@ -53,6 +54,7 @@ impl From<Report> for CheckReport {
             former_fingerprints,
             allowed_errors,
             failed_hook,
+            doubts_system_file,
             damaged_files,
             never_injected,
             from_injected_status,
@@ -74,6 +76,7 @@ impl From<Report> for CheckReport {
             (FORMER_FINGERPRINTS, !former_fingerprints.is_empty(), json!(former_fingerprints)),
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
             (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
+            (DOUBTS_SYSTEM_FILE, doubts_system_file, json!(true)),
             (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
             (NEVER_INJECTED, !never_injected.is_empty(), json!(never_injected)),
             (FROM_INJECTED_STATUS, !from_injected_status.is_empty(), json!(from_injected_status)),
@@ -122,6 +125,7 @@ impl From<CheckReport> for Report {
                 former_fingerprints: take(&mut metrics, FORMER_FINGERPRINTS).unwrap_or_default(),
                 allowed_errors: take(&mut metrics, ALLOWED_ERRORS).unwrap_or_default(),
                 failed_hook: take(&mut metrics, FAILED_HOOK),
+                doubts_system_file: metrics.remove(DOUBTS_SYSTEM_FILE).is_some(),
                 damaged_files: take(&mut metrics, DAMAGED_FILES).unwrap_or_default(),
                 never_injected: take(&mut metrics, NEVER_INJECTED).unwrap_or_default(),
                 from_injected_status: take(&mut metrics, FROM_INJECTED_STATUS).unwrap_or_default(),

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::status::{self, Hint};
 use checker_base::history::wrapper::is_empty;
-use checker_base::history::{EventType, FORBIDDEN, Outcome, field_name};
+use checker_base::history::{Cause, EventType, FORBIDDEN, Outcome, Shape, field_name};
 use checker_base::models::Model;
 use checker_base::text::describe_value;
 use checker_base::verdict::Verdict;
+use checker_timeline::faults::faults;
 
 use super::{Alternative, Case, Change, Kind, Op};
 
@@ -38,6 +39,84 @@ pub(super) fn meanings(case: &Case<'_>) -> Vec<Alternative> {
         }));
     }
     alternatives
+}
+
+/// Lists the responses to a run's operations of one kind that no rule of its system file covers,
+/// and that may say that a read found nothing, or a cas another value.
+pub(super) fn without_rule(case: &Case<'_>, kind: Kind) -> Vec<usize> {
+    let mut by_text: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for op in case.ops().filter(|op| op.view.cause() == Some(Cause::Error)) {
+        by_text.entry(op.view.error().unwrap_or_default()).or_default().push(op);
+    }
+
+    // If a rule has given that result, only a response that reads like it may mean it too.
+    let has_rule = case.ops().any(|op| op.kind == kind && is_negative(case, op));
+    let for_missing = codes_for_missing_keys(case);
+    let mut places = Vec::new();
+    for (text, ops) in by_text {
+        // The status comes first, and counts for more than a word of the body.
+        let hint = text.split(", ").find_map(Hint::of);
+        let error = Error { hint, is_plain_failure: false, ..Error::new(case, text, ops) };
+        if error.is_general || is_redirect(text) || (has_rule && hint.is_none()) {
+            continue;
+        }
+        // A read has no effect, so a rule such as `fail: status != 200` takes "not found" along.
+        let doubts_failure = kind == Kind::Read && !has_rule && for_missing.contains(code(text));
+        for op in error.ops.iter().filter(|op| op.kind == kind) {
+            let is_open = op.view.outcome() == Outcome::Info || doubts_failure;
+            if is_open && error.may_be_negative(*op, true) {
+                places.push(op.place);
+            }
+        }
+    }
+    places.sort_unstable();
+    places
+}
+
+/// Returns the errors that reads got before the first fault only for keys without a write yet. That
+/// is how the server says that a key is missing.
+fn codes_for_missing_keys<'a>(case: &'a Case<'_>) -> BTreeSet<&'a str> {
+    let first_fault = faults(case.history).iter().filter_map(|fault| fault.began).min();
+    let mut written_at = BTreeMap::new();
+    let mut for_unwritten = BTreeSet::new();
+    let mut for_written = BTreeSet::new();
+    for op in case.ops() {
+        let Some(completed) = op.view.completed_time() else { continue };
+        if first_fault.is_some_and(|began| began <= completed) {
+            continue;
+        }
+        if op.kind != Kind::Read && op.is_ok {
+            written_at.entry(op.view.key()).or_insert(completed);
+        } else if op.kind == Kind::Read && op.view.cause() == Some(Cause::Error) {
+            let written = written_at.get(&op.view.key());
+            let is_written = written.is_some_and(|time| *time < op.view.invoked_time());
+            let codes = if is_written { &mut for_written } else { &mut for_unwritten };
+            codes.insert(code(op.view.error().unwrap_or_default()));
+        }
+    }
+    &for_unwritten - &for_written
+}
+
+/// Returns the status or the exit code with which an error begins. Its text may name the key.
+fn code(error: &str) -> &str {
+    error.split(", ").next().unwrap_or_default()
+}
+
+/// Whether HTTP's status sends the client to another server, which says nothing about the object.
+fn is_redirect(error: &str) -> bool {
+    error.starts_with("status 3") || error.starts_with("status 421")
+}
+
+/// Whether a read found nothing, or the state of the object forbade an update.
+fn is_negative(case: &Case<'_>, op: Op<'_>) -> bool {
+    let has_nothing = match case.values().shape(op.value) {
+        Shape::Nil | Shape::List([]) => true,
+        // A register has 0 only if a client wrote it.
+        Shape::Integer(0) => !case.returns_written(),
+        _ => false,
+    };
+    let found_nothing = op.kind == Kind::Read && op.is_ok && has_nothing;
+    found_nothing || op.view.cause() == Some(Cause::State)
 }
 
 /// Reads successes with an error as refusals. In `"status":200,"error":"nope"`, the status may only
@@ -99,19 +178,7 @@ fn ambiguous_errors<'a>(case: &'a Case<'_>) -> Vec<Error<'a>> {
         }
     }
 
-    let mut errors = Vec::new();
-    for (text, ops) in by_text {
-        // A delete has no value, and its error may well say that it found nothing.
-        let is_general = ops.iter().any(|op| op.kind == Kind::Update && !op.view.value().is_null());
-        let is_plain_failure = match text {
-            "false" => !may_false_be_a_miss(case),
-            _ => text == "0" || status::of_word(text).is_some(),
-        };
-        let hint = Hint::of(text);
-        let may_be_success = origin.status(text);
-        errors.push(Error { text, hint, may_be_success, ops, is_general, is_plain_failure });
-    }
-    errors
+    by_text.into_iter().map(|(text, ops)| Error::new(case, text, ops)).collect()
 }
 
 /// Whether the outcome `false` may say that a read found nothing. It may if the file records
@@ -127,19 +194,37 @@ fn may_false_be_a_miss(case: &Case<'_>) -> bool {
     has_timeouts || follows_convention
 }
 
-impl Error<'_> {
+impl<'a> Error<'a> {
+    fn new(case: &Case<'_>, text: &'a str, ops: Vec<Op<'a>>) -> Self {
+        // A delete has no value, and its error may well say that it found nothing.
+        let is_general = ops.iter().any(|op| op.kind == Kind::Update && !op.view.value().is_null());
+        let is_plain_failure = match text {
+            "false" => !may_false_be_a_miss(case),
+            _ => text == "0" || status::of_word(text).is_some(),
+        };
+        let hint = Hint::of(text);
+        let may_be_success = case.history.origin.status(text);
+        Self { text, hint, may_be_success, ops, is_general, is_plain_failure }
+    }
+
     /// Whether an operation with this error may have ended in another way.
     fn may_mean(&self, case: &Case<'_>, op: Op<'_>, change: Change) -> bool {
         // The outcome is a guess if the reader chose *info* for lack of a stated one.
         let has_only_error = case.rows.is_some_and(|rows| rows.all[op.place].has_error());
         let is_guess = self.may_be_success.is_some() || has_only_error;
         match (change, self.hint) {
-            (Change::Negative, _) if op.kind == Kind::Read => self.may_be_miss(is_guess),
-            (Change::Negative, _) => op.name == "cas" && self.may_be_mismatch(op, is_guess),
+            (Change::Negative, _) => self.may_be_negative(op, is_guess),
             (Change::Succeeded, _) if is_guess && is_printed_null(self.text) => true,
             (Change::Succeeded, Some(Hint::Absent | Hint::Mismatch)) => false,
             // An unknown status may be either a success or a definite failure.
             _ => self.may_be_success == Some(true),
+        }
+    }
+
+    fn may_be_negative(&self, op: Op<'_>, is_guess: bool) -> bool {
+        match op.kind {
+            Kind::Read => self.may_be_miss(is_guess),
+            _ => op.name == "cas" && self.may_be_mismatch(op, is_guess),
         }
     }
 

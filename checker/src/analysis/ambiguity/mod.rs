@@ -55,7 +55,7 @@ pub(super) fn rule_out(
     checked: &Checked,
     settings: &Settings,
 ) -> Result<(), String> {
-    // The harness has classified the operations of its own runs.
+    // The harness has classified the operations of its own runs, but see `without_rule`.
     if history.phase("drive").is_some() {
         return Ok(());
     }
@@ -70,6 +70,34 @@ pub(super) fn rule_out(
         cause += " (not ruled out within --time-limit)";
     }
     Err(if history.origin.is_mapped { cause } else { format!("{cause}; {DRAFT_HINT}") })
+}
+
+/// The history of a run in which responses without a rule have their likely meaning.
+pub(super) struct RunReading {
+    pub(super) history: History,
+    /// The places of these responses.
+    pub(super) places: Vec<usize>,
+    pub(super) meaning: &'static str,
+}
+
+/// Lists the other readings of a run whose system file has no rule for some responses.
+pub(super) fn without_rule(
+    history: &History,
+    model: Model,
+    settings: &Settings,
+) -> Vec<RunReading> {
+    let case = Case::new(history, None, model, Verdict::Valid, settings);
+    let meanings =
+        [(Kind::Read, "the key is missing"), (Kind::Conditional, "the cas found another value")];
+    let mut readings = Vec::new();
+    for (kind, meaning) in meanings {
+        let places = errors::without_rule(&case, kind);
+        let ops = places.iter().map(|place| case.op(*place));
+        if let Some(alternative) = Change::Negative.of(ops, |_| meaning) {
+            readings.push(RunReading { history: case.changed(&[alternative]), places, meaning });
+        }
+    }
+    readings
 }
 
 /// A history with its verdict.

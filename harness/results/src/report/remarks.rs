@@ -15,6 +15,7 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
     remarks.extend(next_step(verdict).map(|step| ("next", step)));
+    remarks.extend(doubt_beside_violation(verdict).map(|note| ("note", note)));
     remarks.extend(never_injected(verdict).map(|note| ("note", note)));
     remarks.extend(not_compared(verdict).map(|note| ("note", note)));
     // The name is what `expect.allow_warnings` and `faultline explain` take.
@@ -22,6 +23,13 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
     remarks.extend(verdict.warnings.iter().map(|warning| ("warning", named(warning))));
     remarks.extend(verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone())));
     remarks.into_iter()
+}
+
+/// A run that fails shows only its violation, which a mistake in the system file may disguise.
+fn doubt_beside_violation(verdict: &RunVerdict) -> Option<String> {
+    let doubt = verdict.checks.iter().find(|check| check.attachments.doubts_system_file)?;
+    let has_failed = verdict.verdict == Verdict::Invalid;
+    has_failed.then(|| format!("{}; try the file with `faultline doctor`", doubt.detail))
 }
 
 /// Names the faults of `one_of` that a rule never injected. A bug may need just these.

@@ -7,6 +7,7 @@ mod drain;
 mod drain_progress;
 mod driver;
 mod every_node;
+mod exchanges;
 mod final_polls;
 mod leases;
 mod memory;

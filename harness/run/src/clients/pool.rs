@@ -8,6 +8,7 @@ use faultline_systems::Client;
 
 use super::acknowledged::Acknowledged;
 use super::drain_progress::DrainProgress;
+use super::exchanges::Exchanges;
 use super::recent_writes::RecentWrites;
 use super::router::Router;
 use super::runner::ClientProcess;
@@ -36,6 +37,7 @@ pub struct ClientPool {
     pub(crate) router: Option<Router>,
     pub(crate) steering: Arc<Steering>,
     pub(crate) undelivered: Arc<Undelivered>,
+    pub(crate) exchanges: Arc<Exchanges>,
     /// The clients of a broker after their work, still connected.
     pub(crate) consumers: Mutex<Vec<ClientProcess>>,
 }
@@ -54,6 +56,7 @@ impl ClientPool {
             router: None,
             steering: Arc::default(),
             undelivered: Arc::default(),
+            exchanges: Arc::default(),
             consumers: Mutex::default(),
         }
     }

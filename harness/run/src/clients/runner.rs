@@ -15,6 +15,7 @@ use faultline_systems::{Client, Ending, Outcome};
 use tokio::time::Instant;
 
 use super::acknowledged::Acknowledged;
+use super::exchanges::Exchanges;
 use super::leases::Leases;
 use super::memory::Memory;
 use super::pool::ClientPool;
@@ -63,6 +64,7 @@ pub struct ClientProcess {
     /// Missing if the final reads wait for nothing.
     pub(super) acknowledged: Option<Arc<Acknowledged>>,
     undelivered: Arc<Undelivered>,
+    exchanges: Arc<Exchanges>,
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
     random: Random,
@@ -104,6 +106,7 @@ impl ClientProcess {
             pipelines: work.in_flight.is_some(),
             acknowledged: may_lag.then(|| pool.acknowledged.clone()),
             undelivered: pool.undelivered.clone(),
+            exchanges: pool.exchanges.clone(),
             nodes,
             random: stream(seed, &format!("routing {index}")),
             process: pool.next_process.fetch_add(1, Ordering::Relaxed),
@@ -363,6 +366,7 @@ impl ClientProcess {
         }
         let node = &self.nodes[self.target];
         let attempt = self.client.attempt(node, operation, once, self.timeout);
+        let attempt = self.exchanges.sample(operation.f(), node, &self.recorder, attempt);
         self.recorder.calls.perform(&[self.process], attempt).await
     }
 

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::node_log::LastOutput;
 use super::process::Process;
-use super::{Cluster, RESTART_DELAY, StartError};
+use super::{Cluster, RESTART_DELAY, StartError, State};
 
 /// The nodes were ready, but did not become one system.
 #[derive(Debug, thiserror::Error)]
@@ -44,6 +44,16 @@ impl Cluster {
             let log = node.map(|node| self.directory.log(&node, self.nodes[&node].incarnation));
             SetupFailure { why, output: log.as_deref().map(LastOutput::read) }.into()
         })
+    }
+
+    /// Returns a node that is down or has exited, with the end of its log.
+    pub(crate) fn exited_node(&self) -> Option<(String, String)> {
+        let (name, node) = self.nodes.iter().find(|(_, node)| match &node.state {
+            State::Down => true,
+            other => other.process().is_some_and(|process| process.status().borrow().is_some()),
+        })?;
+        let log = LastOutput::read(&self.directory.log(name, node.incarnation));
+        Some((name.clone(), log.to_string()))
     }
 
     /// Blames a node that has exited, because a step that waits for it cannot say why it failed.

@@ -79,6 +79,14 @@ impl StartError {
         format!("{}{hint}{}", self.output, self.hint)
     }
 
+    /// Returns the key of a system file that is most likely wrong.
+    pub fn suspect_key(&self) -> &'static str {
+        match self.why {
+            Unready::Ended { .. } => "node",
+            Unready::Refused(_) | Unready::TimedOut { .. } => "ready",
+        }
+    }
+
     /// Describes for the history how the node itself failed. None if something else may have
     /// prevented the start.
     pub fn evidence(&self) -> Option<NodeLine> {

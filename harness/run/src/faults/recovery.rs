@@ -80,6 +80,13 @@ impl FaultInjector {
         is_expected
     }
 
+    /// Shuts a node down, and starts it again. Returns its new incarnation.
+    pub(crate) async fn restart_gracefully(&mut self, node: &str) -> anyhow::Result<u64> {
+        self.system.cluster.terminate(node).await?;
+        let (_, incarnation) = self.system.cluster.restart(node).await?;
+        Ok(incarnation)
+    }
+
     /// Shuts the nodes down one by one, the first one last, so that it has everything.
     pub(crate) async fn stop_in_order(&mut self) -> anyhow::Result<()> {
         for node in self.system.cluster.running().iter().rev() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker::analysis::{CheckPlan, Expectations, RUN_FORMAT, RuleExpectation};
 use checker::properties;
-use checker::properties::demands::{Demands, ProgressOf};
+use checker::properties::demands::{ClientKind, Demands, ProgressOf};
 use checker::properties::progress::ProgressLimit;
 use checker::properties::skipped_checks::Skipped;
 use faultline_base::run_directory::RunInfo;
@@ -211,7 +211,13 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         allowed_warnings: allow_warnings.iter().map(|name| name.0).collect(),
         at_least_once: workload.workload.may_repeat_sends(),
         compacted: workload.workload.compacted,
+        client: client_kind(workload),
     }
+}
+
+fn client_kind(workload: &Workload) -> Option<ClientKind> {
+    let client = SystemFile::of(&workload.system)?.clients.get(&workload.workload.kind)?;
+    Some(if client.has_rules() { ClientKind::Rules } else { ClientKind::Program })
 }
 
 /// Whether clients go to the leader that the system file identifies. Behind a proxy they cannot.

@@ -21,6 +21,7 @@ mod description;
 mod digest_samples;
 mod digests;
 mod directory;
+mod doctor;
 mod history;
 mod hold;
 mod inputs;
@@ -51,6 +52,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::check::check_run;
 use self::directory::{clean_up, record_run};
+pub use self::doctor::{Checkup, Diagnosis};
 use self::history::{OpenHistory, record_omissions};
 pub use self::hold::Held;
 use self::monitors::Monitors;

@@ -196,6 +196,11 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// Lists the operations of a workload without `mix`.
+    pub fn default_mix(&self) -> Vec<&'static str> {
+        self.mix.iter().copied().filter(|f| !self.optional.contains(f)).collect()
+    }
+
     fn new(model: Model, mix: &'static [&'static str], checks: &'static [Check]) -> Self {
         Self {
             model,

@@ -26,7 +26,9 @@ use faultline_spec::workload::{
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Parsed, Setting, words};
 use serde_json::json;
 
-pub use self::draft::{Draft, is_file};
+pub use faultline_spec::workload::is_file;
+
+pub use self::draft::{ADAPTER_FILE, Draft, GateStep, Protocol, ServerDraft, Topology, split_flag};
 pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;

@@ -33,7 +33,7 @@ use serde_json::Value;
 pub(crate) use self::existing::ExistingNode;
 pub(crate) use self::node::{NodeSpec, StartOrder, Tmp};
 use self::roles::Roles;
-pub use self::search::{SearchRules, Snapshots};
+pub use self::search::{SearchRules, Snapshots, lists_peers};
 pub(crate) use self::syntax::SystemSyntax;
 use super::clients::{self, ClientSpec};
 use super::hooks::Hook;
@@ -372,6 +372,18 @@ impl SystemFile {
     ) -> Option<String> {
         let file = Self { with: self.written_values(chosen, version), ..self.clone() };
         dry_run::first_error(&file, kind)
+    }
+
+    /// Returns how many nodes vote, given the `system.nodes` of a workload.
+    pub fn voter_count(&self, nodes: u32) -> usize {
+        if self.is_existing_cluster() {
+            return self.nodes.len();
+        }
+        if self.roles.is_empty() {
+            return nodes as usize;
+        }
+        let roles = self.roles.with_nodes(nodes);
+        roles.iter().filter(|role| role.votes).map(|role| role.nodes.len()).sum()
     }
 
     /// Whether the file says who leads.

@@ -5,6 +5,7 @@
 
 mod rules;
 mod sampler;
+mod single_sample;
 mod status_log;
 #[cfg(test)]
 mod tests;
@@ -12,3 +13,4 @@ mod tracker;
 
 pub(super) use self::rules::StatusRules;
 pub use self::sampler::Sampler;
+pub(super) use self::single_sample::{SampleResult, try_sample};

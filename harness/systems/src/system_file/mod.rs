@@ -4,6 +4,7 @@ pub mod clients;
 mod companions;
 mod container;
 mod crash_message;
+pub mod doctor;
 pub mod fault_commands;
 pub mod file;
 mod hooks;
@@ -43,7 +44,7 @@ use async_trait::async_trait;
 use faultline_base::recorder::Recorder;
 use faultline_net::{Links, MessageLinks};
 use faultline_os::spawner::Placement;
-use faultline_spec::workload::SystemSection;
+use faultline_spec::workload::{ObjectKind, SystemSection};
 
 pub use self::clients::{ClientContext, ClientSpec};
 pub use self::companions::{Omission, Omissions, command_inputs, is_private};
@@ -175,6 +176,14 @@ impl SystemFromFile {
         })
     }
 
+    fn client_of(&self, kind: ObjectKind, spec: &ClientSpec, number: usize) -> Box<dyn Client> {
+        let client = spec.client(number, &ClientContext { kind, ..self.context.clone() });
+        match &self.own_keys {
+            Some(ending) => Box::new(OwnKeys::new(client, ending)),
+            None => client,
+        }
+    }
+
     fn requester(&self) -> Requester {
         Requester::new(self.context.launcher.clone())
     }
@@ -292,11 +301,11 @@ impl System for SystemFromFile {
 
     fn client(&self, number: usize) -> Box<dyn Client> {
         let spec = self.client.as_ref().expect("validation found the kind of object");
-        let client = spec.client(number, &self.context);
-        match &self.own_keys {
-            Some(ending) => Box::new(OwnKeys::new(client, ending)),
-            None => client,
-        }
+        self.client_of(self.context.kind, spec, number)
+    }
+
+    fn system_file(&self) -> Option<&SystemFromFile> {
+        Some(self)
     }
 
     fn data_owners(&self, node: &str) -> Vec<String> {

@@ -137,6 +137,14 @@ impl Output {
         self.nodes.borrow().get(node)?.led.filter(|led| Some(*led) >= newest)
     }
 
+    /// Lists the running nodes that have reported that they lead the newest term.
+    pub(super) fn claimants(&self) -> Vec<String> {
+        let Some(term) = self.newest().and_then(|led| led.term) else { return Vec::new() };
+        let nodes = self.nodes.borrow();
+        let claims = nodes.iter().filter(|(_, it)| it.led.is_some_and(|it| it.term == Some(term)));
+        claims.map(|(node, _)| node.clone()).collect()
+    }
+
     pub(super) fn last_leader(&self) -> Option<String> {
         self.last_leader.borrow().clone()
     }

@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::program::{Launcher, Running};
 use super::request::{Request, TcpRequest, port};
+use crate::transcript::{self, Part};
 
 /// How often a poll is repeated if its unframed response has changed.
 const REPETITIONS_MAX: usize = 4;
@@ -90,6 +91,24 @@ impl Requester {
         deadline: Instant,
         needs_body: bool,
     ) -> Result<Received, NoResponse> {
+        transcript::note(Part::Request, || {
+            shown(request, scope).unwrap_or_else(|| in_words(request, scope))
+        });
+        let result = self.send(request, scope, deadline, needs_body).await;
+        match &result {
+            Ok(received) => transcript::note_response(&received.scope),
+            Err(error) => transcript::note(Part::Response, || error.to_string()),
+        }
+        result
+    }
+
+    async fn send(
+        &mut self,
+        request: &Request,
+        scope: &Scope,
+        deadline: Instant,
+        needs_body: bool,
+    ) -> Result<Received, NoResponse> {
         match request {
             Request::Http(http) => self.http.ask(http, scope, deadline, needs_body).await,
             Request::Command(command) => {
@@ -151,6 +170,18 @@ pub(super) fn shown(request: &Request, scope: &Scope) -> Option<String> {
             shlex::try_join(command.iter().map(String::as_str)).ok()
         }
         Request::Tcp(_) | Request::Log(_) => None,
+    }
+}
+
+/// Describes a request that people do not write as a line.
+fn in_words(request: &Request, scope: &Scope) -> String {
+    let target = asked(request, scope);
+    match request {
+        Request::Tcp(TcpRequest { send: Some(text), .. }) => {
+            format!("send {:?} to {target}", text.render(scope).unwrap_or_default())
+        }
+        Request::Tcp(_) => format!("connect to {target}"),
+        _ => target,
     }
 }
 

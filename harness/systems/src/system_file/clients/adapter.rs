@@ -24,6 +24,7 @@ use super::super::program::Running;
 use super::super::requester::{NODE_ADDRESS, RESPONSE_BYTES_MAX};
 use super::ClientContext;
 use super::bodies::{classify, request};
+use crate::transcript::{self, Part};
 use crate::{Client, Outcome};
 
 /// The most bytes of a line that an adapter prints to its standard error.
@@ -290,6 +291,7 @@ impl Adapter {
         for (mut body, response) in bodies.into_iter().zip(responses) {
             self.last_id += 1;
             body["msg_id"] = json!(self.last_id);
+            transcript::note(Part::Request, || body.to_string());
             let message = json!({ "src": self.ends.client, "dest": self.ends.node, "body": body });
             lines += &format!("{message}\n");
             pending.insert(self.last_id, response);
@@ -308,6 +310,7 @@ impl Adapter {
                     quoted(&line)
                 )
             })?;
+            transcript::note(Part::Response, || message["body"].to_string());
             *response = Some(message["body"].take());
         }
         Ok(())

@@ -38,6 +38,7 @@ use self::mysql::{MysqlSession, MysqlSpec};
 use self::postgres::{PostgresSession, PostgresSpec};
 use self::redis::{RedisClient, RedisSpec};
 use self::requests::{RequestClient, Rules, example_scope, try_example};
+pub(crate) use self::response::template_names;
 use self::session::SessionClient;
 use self::unframed::ValueBounds;
 use super::program::Launcher;
@@ -188,6 +189,20 @@ impl ClientSpec {
             }
             Self::Adapter(_) => true,
         }
+    }
+
+    /// Returns a `mix` of the operations that clients can perform, unless they can perform all.
+    pub fn possible_mix(&self, kind: ObjectKind) -> Option<BTreeMap<&'static str, u32>> {
+        let all = kind.profile().default_mix();
+        let possible = all.iter().filter(|f| self.performs(f)).map(|f| (*f, 1));
+        let mix = BTreeMap::from_iter(possible);
+        // The mix of a transaction names its steps, which are no requests.
+        if mix.is_empty() || mix.len() == all.len() { None } else { Some(mix) }
+    }
+
+    /// Whether the rules of the file decide the outcomes, and not a program.
+    pub fn has_rules(&self) -> bool {
+        matches!(self, Self::Requests(_))
     }
 
     /// Whether each client is one program, which chooses its nodes itself.

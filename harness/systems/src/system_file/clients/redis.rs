@@ -27,6 +27,7 @@ use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::wire::Wire;
 use crate::Outcome;
+use crate::transcript::{self, Part};
 
 /// How clients use Redis.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -180,7 +181,7 @@ impl Session for RedisSession {
             // If the node refuses this, it redirects the operation.
             self.call(&Command::new("ASKING")).await?;
         }
-        let outcome = classify(operation, self.call(&command(operation)).await?);
+        let outcome = classify(operation, self.call_noting(&command(operation)).await?);
         if self.wait == 0 || outcome.event_type != EventType::Ok || !is_change(operation) {
             return Ok(outcome);
         }
@@ -188,7 +189,8 @@ impl Session for RedisSession {
         // WAIT gets three quarters of the remaining time, so that Redis gives up before the client
         // does. A timeout of 0 would mean forever.
         let timeout_ms = (deadline - Instant::now()).as_millis() as u64 * 3 / 4;
-        let reply = self.call(&Command::new("WAIT").arg(self.wait).arg(timeout_ms.max(1))).await?;
+        let wait = Command::new("WAIT").arg(self.wait).arg(timeout_ms.max(1));
+        let reply = self.call_noting(&wait).await?;
         Ok(match reply {
             Reply::Int(replicas) if replicas >= i64::from(self.wait) => outcome,
             // It is done on this node, and may be lost with it.
@@ -202,6 +204,14 @@ impl Session for RedisSession {
 }
 
 impl RedisSession {
+    /// Sends a command that a transcript may show, unlike a login.
+    async fn call_noting(&mut self, command: &Command) -> Result<Reply, String> {
+        transcript::note(Part::Request, || command.words());
+        let reply = self.call(command).await?;
+        transcript::note(Part::Response, || reply.to_string());
+        Ok(reply)
+    }
+
     async fn call(&mut self, command: &Command) -> Result<Reply, String> {
         self.wire.send(command.encode().as_bytes()).await?;
         let mut parser = Parser::default();

@@ -20,6 +20,7 @@ use super::super::requester::{Received, Requester, try_request};
 use super::response::{forbidden, returns_value, succeeded, with_operation};
 use super::unframed::{self, BODY, ValueBounds};
 use super::{ClientContext, Operations, asked};
+use crate::transcript::{self, Part, note_rule};
 use crate::{Client, Outcome};
 
 /// How to interpret a response. The first matching rule applies. If none matches, the outcome is
@@ -121,8 +122,8 @@ impl Rules {
     }
 
     fn classify(&self, operation: &Operation, scope: &Scope) -> Outcome {
-        let holds = |rule: &Option<Expression>| rule.as_ref().is_some_and(|rule| rule.holds(scope));
-        if self.ok.holds(scope) {
+        if matches("ok", Some(&self.ok), scope) {
+            self.value.iter().for_each(|rule| note_rule("value", rule));
             let returned =
                 self.value.as_ref().map_or(Ok(Value::Null), |value| value.evaluate(scope));
             return match returned {
@@ -135,12 +136,18 @@ impl Rules {
             };
         }
         let error = self.error(scope);
-        if holds(&self.mismatch) {
+        if matches("mismatch", self.mismatch.as_ref(), scope) {
             return forbidden(operation, error);
         }
         // Another node may do what this one did not, so a failure is no final response.
-        let event_type = if holds(&self.fail) { EventType::Fail } else { EventType::Info };
-        Outcome::error(event_type, operation, error)
+        if matches("fail", self.fail.as_ref(), scope) {
+            return Outcome::error(EventType::Fail, operation, error);
+        }
+        transcript::note(Part::Rule, || match self.ok.evaluate(scope) {
+            Ok(_) => "none matches".into(),
+            Err(why) => format!("none matches ({why})"),
+        });
+        Outcome::error(EventType::Info, operation, error)
     }
 
     /// Whether `value` found none only because of a 0, as `text | int or none` does.
@@ -166,6 +173,13 @@ impl Rules {
             reported.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
         reported.unwrap_or_else(|| scope.summary())
     }
+}
+
+/// Whether a rule holds for a response. The transcript then names it.
+fn matches(key: &str, rule: Option<&Expression>, response: &Scope) -> bool {
+    let Some(rule) = rule.filter(|rule| rule.holds(response)) else { return false };
+    note_rule(key, rule);
+    true
 }
 
 /// Returns the names for the request of an example, with a made-up revision where it has one.

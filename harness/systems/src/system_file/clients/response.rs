@@ -75,6 +75,13 @@ pub(super) fn with_operation(scope: &Scope, operation: &Operation) -> Scope {
     }
 }
 
+/// Lists the names that the request of an operation can use, and says whether it needs `value`.
+pub(crate) fn template_names(kind: ObjectKind, operation: &Operation) -> (Vec<String>, bool) {
+    let scope = json!(with_operation(&Scope::default(), operation));
+    let names = scope.as_object().into_iter().flat_map(Map::keys).cloned().collect();
+    (names, returns_value(kind, operation.f()))
+}
+
 /// Creates the outcome of an operation that succeeded. If `returned` does not fit the operation, it
 /// is unknown what the system did, and the outcome is *info*.
 pub(super) fn succeeded(operation: &Operation, returned: Value) -> Outcome {

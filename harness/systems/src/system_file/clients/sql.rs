@@ -5,6 +5,8 @@
 //! with a read of the client's own in it, lists could fork, and the checker would take that for a
 //! dirty write.
 
+use std::fmt::Display;
+
 use async_trait::async_trait;
 use faultline_spec::plan::{Action, Micro, Operation, Scan};
 use faultline_spec::workload::ObjectKind;
@@ -12,6 +14,7 @@ use serde_json::{Value, json};
 use thiserror::Error;
 
 use self::Done::{Forbidden, Returned};
+use crate::transcript::{self, Part};
 
 /// The most rows that a poll returns.
 const POLL_MAX: u32 = 100;
@@ -34,6 +37,15 @@ impl Failure {
     pub(super) fn has_code(&self, expected: &str) -> bool {
         matches!(self, Self::Refused { code, .. } if code == expected)
     }
+}
+
+/// Notes what a statement returned in the transcript: its rows, or else `summary`.
+pub(super) fn note_result(result: Result<(&[Row], &dyn Display), &Failure>) {
+    transcript::note(Part::Response, || match result {
+        Ok(([], summary)) => summary.to_string(),
+        Ok((rows, _)) => json!(rows).to_string(),
+        Err(failure) => failure.to_string(),
+    });
 }
 
 /// The result of the statements of an operation, before the COMMIT.

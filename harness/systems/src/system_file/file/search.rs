@@ -53,6 +53,20 @@ impl Snapshots {
     }
 }
 
+/// Whether a template in a text uses the list of all nodes, or that of the peers.
+pub fn lists_peers(text: &str) -> bool {
+    // Each tag is the text from the start of a template tag on.
+    let mut tags = text.split("{{").skip(1).chain(text.split("{%").skip(1));
+    tags.any(|tag| {
+        let end = ["}}", "%}"].into_iter().filter_map(|end| tag.find(end)).min();
+        has_word(&tag[..end.unwrap_or(tag.len())], &["nodes", "peers"])
+    })
+}
+
+fn has_word(text: &str, words: &[&str]) -> bool {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| words.contains(&word))
+}
+
 impl SystemFile {
     /// Returns the values of `system.nodes` with which the nodes form one cluster. Nodes that do
     /// not know of each other would be independent servers.
@@ -63,22 +77,12 @@ impl SystemFile {
         let lines = lines.map(|line| line.split_once(" #").map_or(line, |(code, _)| code));
         // Commands may run in the only node.
         let text = lines.collect::<Vec<_>>().join("\n").replace(" on: n1", "");
-        let has_word = |text: &str, words: &[&str]| {
-            text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| words.contains(&word))
-        };
-
-        // Each tag is the text from the start of a template tag on.
-        let mut tags = text.split("{{").skip(1).chain(text.split("{%").skip(1));
-        let lists_peers = |tag: &str| {
-            let end = ["}}", "%}"].into_iter().filter_map(|end| tag.find(end)).min();
-            has_word(&tag[..end.unwrap_or(tag.len())], &["nodes", "peers"])
-        };
 
         if !self.search.nodes.is_empty() {
             self.search.nodes.clone()
         } else if self.has_fixed_roles() {
             vec![3]
-        } else if !self.roles.is_empty() || tags.any(lists_peers) {
+        } else if !self.roles.is_empty() || lists_peers(&text) {
             // The nodes learn their peers from a list, so the size can vary.
             vec![3, 5]
         } else if has_word(&text, &["n1", "n2"]) {

@@ -55,10 +55,9 @@ impl Sampler {
         let shared =
             Arc::new(Shared { status, pause, trackers, output, recorder: recorder.clone() });
 
-        let nodes = || context.scopes.iter().filter(|(node, _)| file.may_lead(node));
-        let polls = nodes().map(|(node, scope)| {
-            let peers = nodes().filter(|(peer, _)| *peer != node);
-            let peers = peers.filter_map(|(_, scope)| scope.value("node")).collect();
+        let nodes = context.scopes.iter().filter(|(node, _)| file.may_lead(node));
+        let polls = nodes.map(|(node, scope)| {
+            let peers = peers(file, context, node);
             let requester = Requester::new(context.launcher.clone());
             let log = StatusLog::create(context, node);
             shared.clone().poll(node.clone(), scope.clone(), peers, requester, log)
@@ -74,6 +73,12 @@ impl Sampler {
             trackers.iter().map(|tracker| (&tracker.name, &tracker.totals)).collect();
         self.shared.recorder.record(Line::note(Note::Invariants, json!(totals)));
     }
+}
+
+/// Returns the values of `peer` for the samples of a node.
+pub(super) fn peers(file: &SystemFile, context: &ClientContext, node: &str) -> Vec<Value> {
+    let peers = context.scopes.iter().filter(|(peer, _)| *peer != node && file.may_lead(peer));
+    peers.filter_map(|(_, scope)| scope.value("node")).collect()
 }
 
 impl Shared {

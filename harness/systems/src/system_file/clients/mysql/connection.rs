@@ -12,8 +12,10 @@ use mysql_common::packets::{
 use mysql_common::proto::codec::PacketCodec;
 
 use super::super::super::requester::RESPONSE_BYTES_MAX;
+use super::super::sql::note_result;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
+use crate::transcript::{self, Part};
 
 /// What the client can do. Without `CLIENT_FOUND_ROWS`, only rows that change are counted.
 pub(super) const CAPABILITIES: CapabilityFlags = CapabilityFlags::CLIENT_PROTOCOL_41
@@ -63,6 +65,13 @@ impl Connection {
 
     /// Executes one statement.
     pub(super) async fn query(&mut self, statement: &str) -> Result<Response, Failure> {
+        transcript::note(Part::Request, || statement.into());
+        let result = self.execute(statement).await;
+        note_result(result.as_ref().map(|it| (&it.rows[..], &"OK" as _)));
+        result
+    }
+
+    async fn execute(&mut self, statement: &str) -> Result<Response, Failure> {
         self.codec.reset_seq_id();
         self.send(&[&[Command::COM_QUERY as u8], statement.as_bytes()].concat()).await?;
         let first = self.receive().await?;

@@ -10,8 +10,10 @@ use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Header, Mess
 use postgres_protocol::message::frontend;
 
 use super::super::super::requester::RESPONSE_BYTES_MAX;
+use super::super::sql::note_result;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
+use crate::transcript::{self, Part};
 
 /// A connection on which one query at a time is in progress.
 #[derive(Debug)]
@@ -64,8 +66,11 @@ impl Connection {
 
     /// Executes statements one after the other.
     pub(super) async fn query(&mut self, statements: &str) -> Result<Response, Failure> {
+        transcript::note(Part::Request, || statements.into());
         self.send(|buffer| frontend::query(statements, buffer)).await?;
-        self.response().await
+        let result = self.response().await;
+        note_result(result.as_ref().map(|it| (&it.rows[..], &it.tag as _)));
+        result
     }
 
     pub(super) async fn send(

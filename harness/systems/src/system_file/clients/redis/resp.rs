@@ -1,5 +1,7 @@
 //! RESP2, the wire format of Redis: commands and replies.
 
+use std::fmt;
+
 /// How deep arrays may be nested. `XRANGE` needs three levels.
 const DEPTH_MAX: usize = 32;
 /// How much of a malformed line an error quotes.
@@ -44,6 +46,23 @@ pub(super) enum Reply {
     Array(Vec<Self>),
     /// An error message. Its first word is the code.
     Error(String),
+}
+
+/// Formats a reply much as `redis-cli` does.
+impl fmt::Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nil => write!(f, "(nil)"),
+            Self::Okay => write!(f, "OK"),
+            Self::Int(number) => write!(f, "(integer) {number}"),
+            Self::SimpleString(text) => write!(f, "{text}"),
+            Self::BulkString(text) => write!(f, "{text:?}"),
+            Self::Array(items) => {
+                write!(f, "[{}]", Vec::from_iter(items.iter().map(Self::to_string)).join(", "))
+            }
+            Self::Error(error) => write!(f, "(error) {error}"),
+        }
+    }
 }
 
 /// Parses one reply while it arrives, each byte once.

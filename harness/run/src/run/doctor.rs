@@ -1,0 +1,109 @@
+//! `faultline doctor SYSTEM`: starts a cluster without faults, and lets the doctor try its file.
+
+use std::sync::Arc;
+
+use anyhow::{Context, anyhow};
+use faultline_base::recorder::Recorder;
+use faultline_base::run_directory::RunDirectory;
+use faultline_spec::plan::Schedule;
+use faultline_spec::workload::Workload;
+use faultline_systems::system_file::doctor::{Doctor, Kinds, Observation, Surprise};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::description::describe;
+use super::inputs::keep_inputs;
+use super::test_bed::TestBed;
+use super::{Options, Run, clean_up, secrets};
+use crate::cluster::OptionalDisks;
+
+const SEED: u64 = 0;
+
+/// A trial of a system file.
+pub struct Checkup<'a> {
+    /// Says which cluster to start. It has no faults.
+    pub workload: &'a Workload,
+    pub kinds: Kinds,
+    pub options: &'a Options,
+    pub show: &'a (dyn Fn(Observation) + Sync),
+}
+
+/// The first surprise, with the directory that has the logs.
+pub struct Diagnosis {
+    pub surprise: Surprise,
+    pub directory: RunDirectory,
+}
+
+impl Checkup<'_> {
+    /// Tries the file. Fails if the cluster does not start, or if the user interrupts it. Only a
+    /// trial without a surprise removes its directory.
+    pub async fn run(&self, interrupt: &CancellationToken) -> anyhow::Result<Option<Diagnosis>> {
+        let Self { workload, options, .. } = *self;
+        secrets::hide(workload)?;
+        let info = describe(workload, SEED, options)?;
+        let directory = RunDirectory::create(&options.out, "doctor", SEED)?;
+        // A built-in system has its adapters there.
+        keep_inputs(workload, &info, &directory)?;
+        let result = self.on_cluster(&directory, interrupt).await;
+        clean_up(workload, &directory).await;
+
+        if let Err(surprise) = result.map_err(secrets::masked)? {
+            return Ok(Some(Diagnosis { surprise, directory }));
+        }
+        let removed = directory.remove(None);
+        removed.with_context(|| format!("cannot remove {}", directory.path().display()))?;
+        Ok(None)
+    }
+
+    async fn on_cluster(
+        &self,
+        directory: &RunDirectory,
+        interrupt: &CancellationToken,
+    ) -> anyhow::Result<Result<(), Surprise>> {
+        let Self { workload, options, .. } = *self;
+        let recorder = Arc::new(Recorder::create(&directory.file("history.jsonl"))?);
+        let run = Run { workload, seed: SEED, options, directory, disks: &OptionalDisks::Omit };
+        let no_faults = Schedule { occurrences: Vec::new() };
+        let mut bed = TestBed::start(&run, &no_faults, &recorder, interrupt).await?;
+        // The doctor executes no test commands.
+        bed.suite = None;
+
+        let result = interrupt.run_until_cancelled(self.examine(&mut bed)).await;
+        // A node that has exited explains more than the request that it did not respond to.
+        let exit = bed.injector.cluster().exited_node();
+        bed.shut_down().await;
+        let result = result.ok_or_else(|| anyhow!("interrupted"))??;
+        Ok(match exit {
+            Some((node, log)) => {
+                Err(Surprise::new(&["node"], format!("{node} has exited")).advise(log))
+            }
+            None => result,
+        })
+    }
+
+    async fn examine(&self, bed: &mut TestBed) -> anyhow::Result<Result<(), Surprise>> {
+        let system = bed.system.clone();
+        let from_file = system.system_file().context("the system has no system file")?;
+        let mut doctor = Doctor::new(from_file, self.workload, self.kinds, self.show);
+        if let Err(surprise) = bed.injector.noting_deaths(doctor.try_file()).await {
+            return Ok(Err(surprise));
+        }
+
+        let Some(node) = doctor.node_to_restart() else { return Ok(Ok(())) };
+        let stored = match doctor.store().await {
+            Ok(stored) => stored,
+            Err(surprise) => return Ok(Err(surprise)),
+        };
+        let incarnation = bed.injector.restart_gracefully(&node).await;
+        let incarnation = incarnation.with_context(|| format!("cannot restart {node}"))?;
+        doctor.show_restart(&node);
+
+        let ready = timeout(system.ready_limit_of(&node), system.ready(&node, incarnation));
+        if !matches!(bed.injector.until_death(ready).await, Some(Ok(Ok(())))) {
+            let surprise =
+                Surprise::new(&["ready"], format!("{node} is not ready after a restart"));
+            return Ok(Err(surprise.advise(system.ready_hint())));
+        }
+        Ok(bed.injector.noting_deaths(doctor.try_after_restart(&node, stored)).await)
+    }
+}

@@ -1,0 +1,222 @@
+//! The texts of a new workload and of a new system file, with comments for whoever edits them.
+
+mod server;
+mod steps;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+use std::time::Duration;
+
+use faultline_spec::workload::{ObjectKind, SystemKind, duration_words, is_file};
+
+pub use self::server::{ADAPTER_FILE, Protocol, ServerDraft, split_flag};
+pub use self::steps::{GateStep, Topology};
+use crate::system_file::file::SystemFile;
+
+/// How long a workload lasts if no rule waits for a recovery, unless the user chooses.
+const DEFAULT_DURATION: Duration = Duration::from_secs(30);
+
+/// What a new workload says.
+#[derive(Clone, Debug)]
+pub struct Draft {
+    /// The kind of system, or the path of a system file.
+    pub system: String,
+    /// The file of the system. The reference node has none.
+    pub file: Option<SystemFile>,
+    /// None if the system file decides it.
+    pub nodes: Option<u32>,
+    /// The kind of object, or the path of a file that describes it.
+    pub kind: String,
+    /// The rate of operations, such as `200/s`.
+    pub rate: String,
+    /// Without one, each step waits for the recovery from the last.
+    pub duration: Option<Duration>,
+    pub steps: Vec<GateStep>,
+    /// Whether to leave out `cas`, which the server is not known to have.
+    pub avoids_cas: bool,
+}
+
+impl Draft {
+    /// Returns the file of a system, as a workload at this path would name it. None if there is no
+    /// valid one; checking the workload reports that.
+    pub fn system_file(system: &str, workload: &Path) -> Option<SystemFile> {
+        if is_file(system) {
+            return SystemFile::load(&workload.parent()?.join(system), None).ok();
+        }
+        match serde_json::from_value(system.into()).ok()? {
+            SystemKind::BuiltIn(system) => SystemFile::built_in(system).ok(),
+            SystemKind::Raft | SystemKind::Maelstrom => None,
+        }
+    }
+
+    pub fn topology(&self) -> Topology {
+        let survives_a_failure = self.voters() >= 3;
+        if !survives_a_failure {
+            Topology::Single
+        } else if self.knows_leader() {
+            Topology::WithLeader
+        } else {
+            Topology::WithoutLeader
+        }
+    }
+
+    /// Whether the faults have fixed times. A test command may run for minutes, so no rule waits
+    /// for its writes.
+    pub fn has_fixed_times(&self) -> bool {
+        self.duration.is_some() || self.kind == "commands" || self.steps.is_empty()
+    }
+
+    /// Returns the text of the file.
+    pub fn text(&self) -> String {
+        let Self { kind, rate, .. } = self;
+        let system = self.system_section();
+        let schedule = self.schedule();
+        if kind == "commands" {
+            let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n  \
+                drivers_may_fail: during-incidents   # so check the data in `eventually`\n";
+            let has_commands = self.file.as_ref().is_some_and(SystemFile::has_commands);
+            let drivers = if has_commands { "" } else { example };
+            return format!(
+                "# Runs your own tests under faults (docs/own-tests.md). Expected verdict: pass.\n\
+                 {system}clients: {{ count: 4, rate: {rate} }}\n\
+                 workload:\n  kind: commands\n{drivers}{schedule}"
+            );
+        }
+
+        let clients = self.reads() + self.retries();
+        let work = self.work();
+        let expectations = self.expectations();
+        format!(
+            "\
+# A gate for releases: `faultline run FILE --seed 1 --deny-warnings`. Expected verdict: pass.
+#
+# The comment above each fault names the guarantee that it tests. Delete those that your system does
+# not give. `faultline explain NAME` explains a fault or a check.
+{system}clients:
+  count: 12   # each has one operation in flight at a time
+  rate: {rate}   # of all clients together
+{clients}workload:
+{work}{schedule}expect:
+{expectations}"
+        )
+    }
+
+    fn system_section(&self) -> String {
+        let key = if is_file(&self.system) { "file" } else { "kind" };
+        let mut text = format!("system:\n  {key}: {}\n", server::scalar(&self.system));
+        if let Some(nodes) = self.nodes {
+            text += &format!("  nodes: {nodes}\n");
+        }
+        if self.system == "raft" {
+            text += "  snapshot_entries: 100   # so that a short run takes and sends snapshots\n";
+        } else if self.steps.iter().any(|step| step.kinds == ["power_loss"]) {
+            text +=
+                "  sync_after_start: true   # a power loss spares the files of the first start\n";
+        }
+        text
+    }
+
+    /// Returns the lines of `clients` that help reads detect bugs, for the kinds that have reads.
+    fn reads(&self) -> String {
+        if !["register", "counter", "set", "set-full"].contains(&self.kind.as_str()) {
+            return String::new();
+        }
+        let routing = match (self.system.as_str(), self.topology()) {
+            ("raft", _) => {
+                "  routing: near   # reads go to the client's node, writes to the leader\n  \
+                 follower_reads: true\n"
+            }
+            (_, Topology::WithLeader) => {
+                "  routing: pinned   # each stays at one node; `leader` if followers may be stale\n"
+            }
+            _ => "",
+        };
+        format!(
+            "{routing}  read_after_write: 90%   # most reads go to a key that was just written\n"
+        )
+    }
+
+    /// Only the reference node recognizes a repeated operation.
+    fn retries(&self) -> &'static str {
+        if self.system == "raft" && ["queue", "lock"].contains(&self.kind.as_str()) {
+            "  retry_for: 10s   # a lost response would hide an element, or leave a lock taken\n"
+        } else {
+            ""
+        }
+    }
+
+    fn work(&self) -> String {
+        let kind = &self.kind;
+        if is_file(kind) {
+            return format!("  object: {}   # docs/objects.md\n  keys: 8\n", server::scalar(kind));
+        }
+        let mut text = format!("  kind: {kind}   # `faultline list objects`\n");
+        text += match kind.as_str() {
+            "register" | "rw-register" => {
+                "  keys: 50   # many, so that no later write hides a lost one\n"
+            }
+            "list-append" => "  keys: 50   # many, so that the lists stay short\n",
+            _ => "  keys: 8\n",
+        };
+        let client = self.file.as_ref().and_then(|file| file.clients.get(&ObjectKind::Register));
+        let lacks_cas = self.avoids_cas || client.is_some_and(|client| !client.performs("cas"));
+        if kind == "register" && lacks_cas {
+            text += "  mix: { read: 1, write: 1 }   # add `cas: 1` if your system has it\n";
+        }
+        text
+    }
+
+    /// Returns `duration` and `faults`.
+    fn schedule(&self) -> String {
+        let duration = self.duration.unwrap_or(DEFAULT_DURATION);
+        let (duration, rules) = if self.has_fixed_times() {
+            (duration_words(duration), steps::at_fixed_times(&self.steps, duration))
+        } else {
+            let rules = self.steps.iter().map(GateStep::after_recovery).collect();
+            ("20m   # only a limit: the run ends after its last fault".into(), rules)
+        };
+        let rules = if self.knows_leader() { rules } else { without_roles(&rules) };
+        // Neither of two equal halves could serve.
+        let is_even = self.voters().is_multiple_of(2);
+        let rules = if is_even { rules.replace("shape: halves", "shape: minority") } else { rules };
+        let rules = if rules.is_empty() { " none\n".into() } else { format!("\n{rules}") };
+        format!("duration: {duration}\nfaults:{rules}")
+    }
+
+    fn expectations(&self) -> String {
+        let mut text = String::from(
+            "  # These limits suit a slow failover. Lower them to what your system guarantees.\n  \
+             progress: { within: 40s, of: writes }   # while a majority is healthy\n  \
+             recovers_within: 60s   # from the end of a fault until the system serves as before\n",
+        );
+        if self.has_fixed_times() {
+            // The reference node keeps its default limit.
+            let progress = if self.system == "raft" { "5s" } else { "10s" };
+            text = format!(
+                "  progress: {{ within: {progress}, of: writes }}   # while a majority is healthy\n  \
+                 recovers_within: 10s   # from the end of the last fault to the next success\n"
+            );
+        } else {
+            text += "  recovers_between_rules: true   # each fault waits for that\n";
+        }
+        if self.kind == "broker" {
+            text += "  redelivers_within: 35s   # slightly above the broker's redelivery timeout\n";
+        }
+        text
+    }
+
+    fn voters(&self) -> usize {
+        let nodes = self.nodes.unwrap_or(1);
+        self.file.as_ref().map_or(nodes as usize, |file| file.voter_count(nodes))
+    }
+
+    fn knows_leader(&self) -> bool {
+        self.file.as_ref().is_none_or(SystemFile::reports_leader)
+    }
+}
+
+/// Aims rules at any node, instead of the leader or a follower.
+fn without_roles(rules: &str) -> String {
+    rules.replace(": leader", ": any").replace(": follower", ": any")
+}

@@ -1,0 +1,149 @@
+//! From the command line of a server to a gate: `new`, `doctor`, and mistakes in the system file.
+
+use test_support::scheduler::concurrently;
+use test_support::{Place, check, has_namespaces, installed, unwrapped};
+
+const NEW: [&str; 11] = [
+    "new",
+    "--client",
+    "http",
+    "--port",
+    "8000",
+    "--",
+    "python3",
+    "server.py",
+    "{{ node.address }}",
+    "{{ node.name }}",
+    "{{ peers | map(attribute='name') | join(',') }}",
+];
+
+/// What `programs/json_store.py` needs in the generated file.
+const EDITS: [(&str, &str); 5] = [
+    ("ok: status in [200, 404]", "ok: status in [200, 404] and body.error is undefined"),
+    ("ok: status in [200, 201, 204]", "ok: status == 200 and body.error is undefined"),
+    ("#fail: status == 307", "fail: body.error == 'not the leader'"),
+    (r#"{ value: "{{ value }}" }"#, r#"{ value: "{{ value | string }}" }"#),
+    ("#term:", "term:"),
+];
+
+const LEADER_PROBE: &str = r#"http: { url: "http://{{ node.address }}:8000/status" }
+  leads: body.role == "leader"
+  term: body.term"#;
+
+const RUN: &str = "system: system.yaml
+clients: { count: 3, rate: 60/s, timeout: 5s }
+workload: { kind: register, keys: 2, mix: { read: 1, write: 1 } }
+duration: 1m
+faults: [{ after: start, sequence: [{ on: { operations: 30 }, for: 100ms, kill: n3 }] }]
+expect: { recovers_within: 2s }
+";
+
+/// Returns a directory with a working system file, in which `right` is replaced by `wrong`.
+fn place_with(right: &str, wrong: &str) -> Option<Place> {
+    if !installed("python3") || !has_namespaces() {
+        return None;
+    }
+    let place = Place::new();
+    place.file("server.py", include_str!("../programs/json_store.py"));
+    check(&place, &NEW, 0, &["system.yaml and gate.yaml written"]);
+    let mut text = place.read("system.yaml");
+    for (old, new) in EDITS.into_iter().chain([(right, wrong)]) {
+        assert!(text.contains(old), "{old}: {text}");
+        text = text.replacen(old, new, 1);
+    }
+    place.file("system.yaml", &text);
+    Some(place)
+}
+
+/// Expects `doctor` to stop at the line that has `line`.
+fn expect_surprise(right: &str, wrong: &str, line: &str, advice: &str) {
+    let Some(place) = place_with(right, wrong) else { return };
+    let text = place.read("system.yaml");
+    let number = 1 + text[..text.find(line).unwrap()].matches('\n').count();
+    check(&place, &["doctor", "system.yaml"], 3, &[&format!("system.yaml:{number}:"), advice]);
+}
+
+#[test]
+fn doctor_shows_each_exchange_of_a_file_that_works() {
+    let Some(place) = place_with("", "") else { return };
+    let words = [
+        "leads, in term 1",
+        "register: read a missing key, at the leader n1",
+        r#"PUT /k0 {"value":"4242"}"#,
+        "register: write it, at the follower n2",
+        "fail: body.error == 'not the leader'",
+        "restart n3",
+        "gate.yaml works",
+    ];
+    check(&place, &["doctor", "gate.yaml"], 0, &words);
+    assert_eq!(place.path().join("runs").read_dir().unwrap().count(), 0);
+    // Nothing is overwritten.
+    check(&place, &NEW, 4, &["it already exists"]);
+    assert!(place.read("system.yaml").contains("not the leader"));
+}
+
+#[test]
+fn doctor_names_the_line_of_each_common_mistake() {
+    let mistakes = [
+        (
+            "status in [200, 404] and",
+            "status == 200 and",
+            "and body.error",
+            "ok: status in [200, 404]",
+        ),
+        ("body.value | int if", "body.value if", "body.value if", "value: body.value | int if"),
+        ("value | string }}\" }", "value }}\" }", "      http:\n", "sends a number"),
+        ("== 200 and body.error is undefined", "== 200", "ok: status == 200", "had no effect"),
+        ("body.term ", "body.epoch ", "body.epoch", "no number for its term"),
+        (LEADER_PROBE, r"log: 'leads term (\d+)'", "log: 'leads", "the leader alone prints"),
+    ];
+    concurrently(mistakes, |(right, wrong, line, advice)| {
+        expect_surprise(right, wrong, line, advice)
+    });
+}
+
+#[test]
+fn run_quotes_the_request_that_the_leader_rejected_and_reports_no_outage() {
+    let Some(place) = place_with("value | string }}\" }", "value }}\" }") else { return };
+    let report = unwrapped(&place.run(RUN, 3, &["faultline doctor"]));
+    assert!(report.contains("evidence: no write ever succeeded"), "{report}");
+    assert!(report.contains("`PUT /k") && report.contains("got `status 422"), "{report}");
+}
+
+#[test]
+fn skeleton_of_an_adapter_runs_and_says_what_it_lacks() {
+    if !installed("python3") || !has_namespaces() {
+        return;
+    }
+    let place = Place::new();
+    place.file("server.py", include_str!("../programs/json_store.py"));
+    let command = "python3 server.py {{ node.address }} n1";
+    check(
+        &place,
+        &["new", "--client", "adapter", "--port", "8000", "--", command],
+        0,
+        &["adapter.py"],
+    );
+    check(&place, &["doctor", "system.yaml"], 3, &["the adapter lacks this operation"]);
+}
+
+#[test]
+fn generated_gate_passes_the_reference_node_and_finds_lost_writes() {
+    let place = Place::new();
+    check(&place, &["new", "gate.yaml"], 0, &[]);
+    let simulate = ["simulate", "gate.yaml", "--seed", "1", "--deny-warnings", "-q"];
+    check(&place, &simulate, 0, &[]);
+    check(&place, &[&simulate[..], &["--plant", "ack-before-commit"]].concat(), 1, &[]);
+    // Each step waits, so the same file suits a cluster that needs 10 to 20 s to fail over.
+    let slow = ["--set", "system.election_timeout=10s", "--set", "clients.rate=20/s"];
+    check(&place, &[&simulate[..], &slow].concat(), 0, &[]);
+}
+
+#[test]
+fn new_leaves_out_a_power_loss_that_the_machine_lacks() {
+    let place = Place::new();
+    let new = ["new", "w.yaml", "--system", "postgres", "--pretend-missing", "lossy-disk"];
+    check(&place, &new, 0, &["no `power_loss`"]);
+    let workload = place.read("w.yaml");
+    assert!(workload.contains("nodes: 1") && !workload.contains("power_loss"), "{workload}");
+}

@@ -13,12 +13,13 @@ fn example_of_the_readme_fails_unless_redis_syncs_every_write() {
     if !installed("redis-server") || !can_lose_power() {
         return;
     }
-    let files = blocks("README.md", "yaml");
-    let place = Place::new();
-    place.file("redis.yaml", &files[0]);
-    place.run(&files[1], 1, &["is lost", "FAIL  set-full"]);
-    place.file("redis.yaml", &files[0].replace("--dir,", "--appendfsync, always, --dir,"));
-    place.run(&files[1], 0, &["2 faults with effect"]);
+    let blocks = blocks("README.md", "console norun=tested-by-acceptance");
+    let commands = Vec::from_iter(blocks[0].lines().filter_map(|line| line.strip_prefix("$ ")));
+    let commands = commands.join("\n");
+    let output = execute(&format!("{commands} || echo \"exit code $?\""));
+    assert!(output.contains("FAIL  linearizable") && output.contains("exit code 1"), "{output}");
+    let output = execute(&commands.replace("--appendonly", "--appendfsync always --appendonly"));
+    assert!(output.contains("PASS  every check holds"), "{output}");
 }
 
 #[test]
@@ -47,15 +48,18 @@ fn own_system_is_tested() {
         return;
     }
     let output = follow("your-system.md");
-    // The lost update, the node that forgets, and the lost update through a client adapter.
-    assert_eq!(output.matches("exit code 1").count(), 3, "{output}");
-    assert_eq!(output.matches("PASS  every check holds").count(), 1, "{output}");
+    for line in ["exit code 3", "system.yaml works", "FAIL  linearizable", "PASS  every check"] {
+        assert_eq!(output.matches(line).count(), 1, "{line}: {output}");
+    }
 }
 
 /// Runs the commands of a page in `docs/`, all blocks marked `sh`, and returns what they print. Any
 /// command that fails unexpectedly fails the test.
 fn follow(page: &str) -> String {
-    let script = blocks(&format!("docs/{page}"), "sh").join("\n");
+    execute(&blocks(&format!("docs/{page}"), "sh").join("\n"))
+}
+
+fn execute(script: &str) -> String {
     // A repetition begins in an empty directory.
     let script = format!("cd \"$(mktemp -dp .)\"\nln -s \"$WORKLOADS\" workloads\n{script}");
     let place = Place::new();

@@ -41,8 +41,8 @@ pub(super) fn meanings(case: &Case<'_>) -> Vec<Alternative> {
     alternatives
 }
 
-/// Lists the responses to a run's operations of one kind that no rule of its system file covers,
-/// and that may say that a read found nothing, or a cas another value.
+/// Lists the responses in a run that may say that a read found nothing, or a cas another value,
+/// although its system file has no rule for them, or only too broad a `fail`.
 pub(super) fn without_rule(case: &Case<'_>, kind: Kind) -> Vec<usize> {
     let mut by_text: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for op in case.ops().filter(|op| op.view.cause() == Some(Cause::Error)) {

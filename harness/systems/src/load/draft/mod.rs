@@ -1,4 +1,4 @@
-//! The texts of a new workload and of a new system file, with comments for whoever edits them.
+//! Generates the YAML of a new workload and of a new system file, with comments for the user.
 
 mod server;
 mod steps;

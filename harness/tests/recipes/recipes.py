@@ -200,10 +200,13 @@ class Examples(Site):
         return GitHub(self.site, number=number).run(jobs["whole"])
 
     def test_first_command_has_the_exit_code_of_the_verdict(self) -> None:
-        self.assertTrue((ROOT / COMMAND.split()[2]).is_file())
         write(self.site / "bin/faultline", FAULTLINE)
+        new = ["bin/faultline", "new", "--client", "http", "--port", "8000", "--", "true"]
+        subprocess.run(new, cwd=self.site, check=True, capture_output=True)
+        gate = COMMAND.split()[2]
+        self.assertTrue((self.site / gate).is_file())
         for code, bug in enumerate(["", "bug"]):
-            self.workload("ci.yaml", bug)
+            self.workload(f"../{gate}", bug)
             job = Job(self.site)
             job.checkout()
             job.bash(COMMAND, {})

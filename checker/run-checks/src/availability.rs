@@ -9,21 +9,19 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checker_base::history::{Access, History, NEVER, Outcome, View};
+use checker_base::history::{History, Outcome, View};
 use checker_base::options::Options;
 use checker_base::quantiles::duration;
 use checker_base::report::findings::{Findings, evidence};
 use checker_base::report::{Outage, Report, Violation, fingerprint};
-use checker_base::sort::SharedSort;
 use checker_base::text::{
     counted, describe_interval, describe_operation, describe_process, seconds,
 };
 use checker_base::verdict::FaultReport;
 use checker_timeline::faults::until_healed;
-use checker_timeline::gaps::{Gap, GapTracker, steps};
 use checker_timeline::host::{Exemption, Host};
 use checker_timeline::last_reads::before_final_reads;
-use checker_timeline::pauses::{paused, rests, without_writes};
+use checker_timeline::outages::{Gap, Gaps, Selection, Service, Success, Timeline};
 use serde_json::{Map, Value, json};
 
 /// Name of the check.
@@ -35,25 +33,27 @@ const FAILURES_SHOWN: usize = 5;
 /// Measures a history. Reports a violation where a gap or a recovery was longer than the options
 /// allow.
 pub fn check(history: &History, options: &Options) -> Report {
-    let gaps = Gaps::of(history, options);
-    let recoveries = recoveries(history);
+    let timeline = Timeline::counting(history, Success::Ok);
+    let gaps = AllGaps::of(&timeline, options);
+    let recoveries = recoveries(history, &timeline);
 
-    let mut limits = Limits { host: Host::of(history, options.slow_host), ..Limits::default() };
+    let mut limits = Limits::new(history, &timeline, options);
     if gaps.all.last_success.is_none() {
         limits.doubts.push("no operation succeeded".into());
     }
-    for (name, tracker) in gaps.limited() {
-        limits.check_gaps(history, name, tracker);
+    limits.check_gaps(None, &gaps.all, options.gap_max);
+    for OfKind { kind, limit, gaps } in &gaps.by_kind {
+        limits.check_gaps(Some(kind), gaps, *limit);
     }
     if let Some(limit) = options.recovery_max {
-        recoveries.iter().for_each(|recovery| limits.check_recovery(history, recovery, limit));
+        recoveries.iter().for_each(|recovery| limits.check_recovery(recovery, limit));
     }
     let fraction = success_fraction(history);
     if let Some(least) = options.success_share_min {
-        limits.check_successes(history, fraction, least);
+        limits.check_successes(fraction, least);
     }
 
-    let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after));
+    let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after()));
     let recovery_times: Map<_, _> = recoveries.iter().map(after).collect();
     let mut metrics = gaps.metrics();
     metrics.insert("recovery_ns".to_string(), recovery_times.into());
@@ -64,9 +64,9 @@ pub fn check(history: &History, options: &Options) -> Report {
 }
 
 /// Describes the longest gaps and the slowest recovery.
-fn scope(gaps: &Gaps<'_>, recoveries: &[Recovery], options: &Options) -> String {
+fn scope(gaps: &AllGaps<'_>, recoveries: &[Recovery], options: &Options) -> String {
     let mut scope = gaps.describe();
-    if let Some(slowest) = recoveries.iter().filter_map(|recovery| recovery.after).max() {
+    if let Some(slowest) = recoveries.iter().filter_map(|recovery| recovery.after()).max() {
         let faults = counted(recoveries.len(), "fault");
         scope += &format!("; slowest recovery after {faults}: {}", duration(slowest));
     }
@@ -89,8 +89,9 @@ fn attempts(history: &History) -> impl Iterator<Item = View<'_>> {
 }
 
 /// Compares gaps, recoveries and successes with their limits.
-#[derive(Default)]
-struct Limits {
+struct Limits<'a> {
+    history: &'a History,
+    timeline: &'a Timeline<'a>,
     host: Host,
     findings: Findings,
     doubts: Vec<String>,
@@ -98,25 +99,32 @@ struct Limits {
     exemption: Option<Exemption>,
 }
 
-impl Limits {
-    fn check_gaps(&mut self, history: &History, name: &str, tracker: &GapTracker) {
-        let Some(limit) = tracker.limit else { return };
-        for gap in &tracker.too_long {
-            match self.host.outage_exemption(gap.from, gap.to, limit.saturating_add(gap.paused)) {
-                None => self
-                    .findings
-                    .add("gap over the limit", || gap_violation(gap, history, name, limit)),
-                Some(exemption) => {
-                    let length = duration(gap.length());
-                    self.doubts.push(exemption.doubt(&format!("no {name} succeeded for {length}")));
-                    self.exemption = Some(exemption);
-                }
+impl<'a> Limits<'a> {
+    fn new(history: &'a History, timeline: &'a Timeline<'a>, options: &Options) -> Self {
+        let host = Host::of(history, options.slow_host);
+        let findings = Findings::default();
+        Self { history, timeline, host, findings, doubts: Vec::new(), exemption: None }
+    }
+
+    /// Reports the long gaps of one kind of operation, or of all.
+    fn check_gaps(&mut self, kind: Option<&str>, gaps: &Gaps, limit: Option<u64>) {
+        let Some(limit) = limit else { return };
+        let selection = kind.map_or(Selection::All, Selection::Kind);
+        let name = kind.unwrap_or("operation");
+        for gap in &gaps.long {
+            if let Some(exemption) = self.exemption(selection, &gap.time(), limit) {
+                let length = duration(gap.length());
+                self.doubt(exemption, &format!("no {name} succeeded for {length}"));
+            } else {
+                let violation = || gap_violation(gap, self.history, name, limit);
+                self.findings.add("gap over the limit", violation);
             }
         }
     }
 
     /// Reports a fraction of successes below `least`, unless a slow host explains the shortfall.
-    fn check_successes(&mut self, history: &History, fraction: f64, least: f64) {
+    fn check_successes(&mut self, fraction: f64, least: f64) {
+        let history = self.history;
         if fraction >= least {
             return;
         }
@@ -129,9 +137,7 @@ impl Limits {
         let mut not_exempt = failed().filter(|operation| !self.host.explains(history, operation));
         let is_within_limit = not_exempt.nth(allowed).is_none();
         if is_within_limit && let Some(exemption) = self.host.ever_slow() {
-            self.doubts.push(exemption.doubt("too few operations of the run succeeded"));
-            self.exemption = Some(exemption);
-            return;
+            return self.doubt(exemption, "too few operations of the run succeeded");
         }
 
         let describe_first = |first| {
@@ -163,23 +169,27 @@ impl Limits {
         });
     }
 
-    fn check_recovery(&mut self, history: &History, recovery: &Recovery, limit: u64) {
-        match recovery.is_in_time(history, limit) {
+    fn check_recovery(&mut self, recovery: &Recovery, limit: u64) {
+        match recovery.is_in_time(limit) {
             Ok(true) => {}
-            Ok(false) => {
-                let allowed = limit.saturating_add(recovery.rested);
-                match self.host.outage_exemption(recovery.ended, recovery.served(history), allowed)
-                {
-                    None => self.findings.add("slow recovery", || recovery.violation(limit)),
-                    Some(exemption) => {
-                        let late = format!("too slow to recover after {}", recovery.fault.id);
-                        self.doubts.push(exemption.doubt(&late));
-                        self.exemption = Some(exemption);
-                    }
+            Ok(false) => match self.exemption(Selection::All, &recovery.time, limit) {
+                Some(exemption) => {
+                    let id = &recovery.fault.id;
+                    self.doubt(exemption, &format!("too slow to recover after {id}"));
                 }
-            }
+                None => self.findings.add("slow recovery", || recovery.violation(limit)),
+            },
             Err(doubt) => self.doubts.push(doubt),
         }
+    }
+
+    fn exemption(&self, of: Selection<'_>, outage: &Range<u64>, limit: u64) -> Option<Exemption> {
+        self.timeline.exemption(&self.host, of, outage, limit)
+    }
+
+    fn doubt(&mut self, exemption: Exemption, what: &str) {
+        self.doubts.push(exemption.doubt(what));
+        self.exemption = Some(exemption);
     }
 }
 
@@ -213,7 +223,9 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
                 describe_interval(next)
             )
         }
-        None if gap.to < end_time(history) => format!("No {name} succeeded until it gave up."),
+        None if gap.to < history.time(history.events() - 1) => {
+            format!("No {name} succeeded until the clients gave up.")
+        }
         None => format!("No {name} succeeded until the history ended."),
     });
     if gap.paused > 0 {
@@ -240,71 +252,36 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
 }
 
 /// The gaps of all operations, by kind of operation and by node.
-struct Gaps<'a> {
-    all: GapTracker,
-    by_function: Vec<(&'a str, GapTracker)>,
-    by_node: Vec<(&'a str, GapTracker)>,
-    rests: Vec<Range<u64>>,
-    without_writes: Vec<Range<u64>>,
+struct AllGaps<'a> {
+    all: Gaps,
+    /// In the order of their first operations.
+    by_kind: Vec<OfKind<'a>>,
+    by_node: BTreeMap<&'a str, Gaps>,
 }
 
-impl<'a> Gaps<'a> {
-    fn of(history: &'a History, options: &Options) -> Self {
-        let mut gaps = Self {
-            all: GapTracker::new(options.gap_max).without(rests(history)),
-            by_function: Vec::new(),
-            by_node: Vec::new(),
-            rests: rests(history),
-            without_writes: without_writes(history),
+struct OfKind<'a> {
+    kind: &'a str,
+    limit: Option<u64>,
+    gaps: Gaps,
+}
+
+impl<'a> AllGaps<'a> {
+    fn of(timeline: &Timeline<'a>, options: &Options) -> Self {
+        let of_kind = |kind, first: &View<'a>| {
+            (Selection::Kind(kind), limit_of_kind(first, options).unwrap_or(u64::MAX))
         };
-        let ends = history.ends();
-        for (event, place) in steps(history, &ends) {
-            if history.view(place as usize).failed_as_planned() {
-                continue;
-            }
-            let operation = &history.operations()[place as usize];
-            let time = history.time(event as usize);
-            for tracker in gaps.trackers(history.view(place as usize), options) {
-                if event == operation.invoked {
-                    tracker.begin(time, place, ends[place as usize]);
-                } else {
-                    tracker.end(time, place, operation.outcome == Outcome::Ok);
-                }
+        let mut gaps_by_kind = timeline.gaps_by(|operation| Some(operation.kind()), of_kind);
+        let mut by_kind = Vec::new();
+        for (operation, _) in timeline.waits(Selection::All) {
+            if let Some((kind, gaps)) = gaps_by_kind.remove_entry(operation.kind()) {
+                by_kind.push(OfKind { kind, limit: limit_of_kind(&operation, options), gaps });
             }
         }
-        let end = end_time(history);
-        let Self { all, by_function, by_node, .. } = &mut gaps;
-        let grouped = by_function.iter_mut().chain(by_node).map(|(_, tracker)| tracker);
-        grouped.chain([all]).for_each(|tracker| tracker.close(end, None));
-        gaps.by_node.shared_sort_by_key(|(node, _)| *node);
-        gaps
-    }
-
-    /// The trackers that may have a limit, with the name of their operations.
-    fn limited(&self) -> impl Iterator<Item = (&str, &GapTracker)> {
-        let by_function = self.by_function.iter().map(|(f, tracker)| (*f, tracker));
-        [("operation", &self.all)].into_iter().chain(by_function)
-    }
-
-    /// Returns the trackers for an operation: overall, of its kind and of its node. Adds any that
-    /// are missing.
-    fn trackers(
-        &mut self,
-        operation: View<'a>,
-        options: &Options,
-    ) -> impl Iterator<Item = &mut GapTracker> {
-        let kind = operation.kind();
-        // The limit of `txn` also holds for read-only transactions, whose kind is `read`.
-        let limits = &options.gap_max_by_operation;
-        let of_kind = || {
-            let limit = limits.get(kind).or_else(|| limits.get(operation.f())).copied();
-            let pauses =
-                if Access::of(kind).may_write() { &self.without_writes } else { &self.rests };
-            GapTracker::new(limit).without(pauses.clone())
-        };
-        let of_node = || GapTracker::default().without(self.rests.clone());
-        let by_node = operation.node().map(|node| tracker(&mut self.by_node, node, of_node));
-        [&mut self.all, tracker(&mut self.by_function, kind, of_kind)].into_iter().chain(by_node)
+        Self {
+            all: timeline.gaps(Selection::All, options.gap_max.unwrap_or(u64::MAX)),
+            by_kind,
+            by_node: timeline.gaps_by(View::node, |node, _| (Selection::Node(node), u64::MAX)),
+        }
     }
 
     fn describe(&self) -> String {
@@ -314,122 +291,99 @@ impl<'a> Gaps<'a> {
         let length = duration(longest.length());
         let from = seconds(longest.from);
         let mut text = format!("longest time without a success: {length}, from {from}");
-        let each =
-            |(name, tracker): &(&str, GapTracker)| format!("{name} {}", duration(tracker.length()));
-        for trackers in [&self.by_function, &self.by_node] {
-            if !trackers.is_empty() {
-                text += &format!("; {}", trackers.iter().map(each).collect::<Vec<_>>().join(", "));
+        for lengths in [self.lengths_by_kind(), self.lengths_by_node()] {
+            let each = lengths.iter().map(|(name, length)| format!("{name} {}", duration(*length)));
+            if !lengths.is_empty() {
+                text += &format!("; {}", Vec::from_iter(each).join(", "));
             }
         }
         text
     }
 
     fn metrics(&self) -> BTreeMap<String, Value> {
-        let entry =
-            |(name, tracker): &(&str, GapTracker)| (name.to_string(), json!(tracker.length()));
-        let map =
-            |trackers: &[(&str, GapTracker)]| Value::Object(trackers.iter().map(entry).collect());
+        let by_kind = BTreeMap::from_iter(self.lengths_by_kind());
+        let by_node = BTreeMap::from_iter(self.lengths_by_node());
         BTreeMap::from([
             ("longest_gap_ns".to_string(), json!(self.all.length())),
             ("longest_gap_from_ns".to_string(), json!(self.all.longest.map(|gap| gap.from))),
-            ("longest_gap_by_operation_ns".to_string(), map(&self.by_function)),
-            ("longest_gap_by_node_ns".to_string(), map(&self.by_node)),
+            ("longest_gap_by_operation_ns".to_string(), json!(by_kind)),
+            ("longest_gap_by_node_ns".to_string(), json!(by_node)),
         ])
+    }
+
+    fn lengths_by_kind(&self) -> Vec<(&str, u64)> {
+        self.by_kind.iter().map(|it| (it.kind, it.gaps.length())).collect()
+    }
+
+    fn lengths_by_node(&self) -> Vec<(&str, u64)> {
+        self.by_node.iter().map(|(node, gaps)| (*node, gaps.length())).collect()
     }
 }
 
-/// Returns the tracker of a name, and adds it if it is new.
-fn tracker<'a, 'b>(
-    all: &'b mut Vec<(&'a str, GapTracker)>,
-    name: &'a str,
-    new: impl FnOnce() -> GapTracker,
-) -> &'b mut GapTracker {
-    let place = all.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
-        all.push((name, new()));
-        all.len() - 1
-    });
-    let (_, tracker) = &mut all[place];
-    tracker
-}
-
-/// Returns the time of the last event.
-fn end_time(history: &History) -> u64 {
-    history.events().checked_sub(1).map_or(0, |last| history.time(last))
+/// The limit of `txn` also holds for read-only transactions, whose kind is `read`.
+fn limit_of_kind(operation: &View<'_>, options: &Options) -> Option<u64> {
+    let limits = &options.gap_max_by_operation;
+    limits.get(operation.kind()).or_else(|| limits.get(operation.f())).copied()
 }
 
 /// The time from the end of a fault to the next success.
 struct Recovery {
     fault: FaultReport,
-    /// When the fault ended.
-    ended: u64,
-    /// The time until the first success of an operation that began after the fault, if any.
-    after: Option<u64>,
-    /// The time that `after` leaves out, or that has passed without a success, because the clients
-    /// rested.
-    rested: u64,
-    /// Whether any operation began after it.
-    asked: bool,
+    /// From its end until the first success of an operation that began afterwards, or else until
+    /// the history ends.
+    time: Range<u64>,
+    /// That time without rests.
+    length: u64,
+    service: Service,
 }
 
 /// Measures the recovery after each fault that ended.
-fn recoveries(history: &History) -> Vec<Recovery> {
+fn recoveries(history: &History, timeline: &Timeline<'_>) -> Vec<Recovery> {
     let faults = until_healed(history);
-    let operations = history.operations();
     if faults.is_empty() {
         return Vec::new();
     }
 
-    // For each position: the first success among the operations from there on.
-    let mut first = vec![NEVER; operations.len() + 1];
-    for (place, operation) in operations.iter().enumerate().rev() {
-        let end = if operation.outcome == Outcome::Ok { operation.completed } else { NEVER };
-        first[place] = end.min(first[place + 1]);
-    }
-
-    let rests = rests(history);
+    let requests = timeline.requests(Selection::All);
     let recovery = |fault: FaultReport| {
         let ended = fault.ended?;
-        let place = operations.partition_point(|o| history.time(o.invoked as usize) < ended);
-        let served = match first[place] {
-            NEVER => None,
-            success => Some(history.time(success as usize)),
-        };
-        let rested = paused(&rests, &(ended..served.unwrap_or_else(|| end_time(history))));
-        let after = served.map(|served| served - ended - rested);
-        Some(Recovery { fault, ended, after, rested, asked: place < operations.len() })
+        let service = requests.since(ended);
+        let time = ended..service.time().unwrap_or_else(|| timeline.end());
+        let length = time.end - ended - timeline.paused(Selection::All, &time);
+        Some(Recovery { fault, time, length, service })
     };
     faults.into_iter().filter_map(recovery).collect()
 }
 
 impl Recovery {
-    /// When something succeeded again, or the history ended.
-    fn served(&self, history: &History) -> u64 {
-        self.after.map_or_else(|| end_time(history), |after| self.ended + self.rested + after)
+    /// Returns the time until the first success, if there was one.
+    fn after(&self) -> Option<u64> {
+        self.service.time().map(|_| self.length)
     }
 
     /// Whether the system recovered in time, or why that is unknown.
-    fn is_in_time(&self, history: &History, limit: u64) -> Result<bool, String> {
+    fn is_in_time(&self, limit: u64) -> Result<bool, String> {
         let id = &self.fault.id;
-        let end = end_time(history);
-        match self.after {
-            Some(after) => Ok(after <= limit),
-            None if !self.asked => Err(format!("no operation began after {id}")),
-            None if end - self.ended - self.rested <= limit => {
-                Err(format!("the history ends {} after {id}", duration(end - self.ended)))
+        match self.service {
+            Service::Served(_) => Ok(self.length <= limit),
+            Service::NotRequested => Err(format!("no operation began after {id}")),
+            Service::NeverServed if self.length <= limit => {
+                let waited = duration(self.time.end - self.time.start);
+                Err(format!("the history ends {waited} after {id}"))
             }
-            None => Ok(false),
+            Service::NeverServed => Ok(false),
         }
     }
 
     fn violation(&self, limit: u64) -> Violation {
         let FaultReport { id, action, .. } = &self.fault;
-        let seen = self.after.map_or_else(
+        let seen = self.after().map_or_else(
             || "nothing succeeded".to_string(),
             |after| format!("the first success came {} later", duration(after)),
         );
-        let time = self.ended.saturating_add(self.after.unwrap_or(limit));
+        let time = self.time.start.saturating_add(self.after().unwrap_or(limit));
         Violation {
-            fingerprint: match self.after {
+            fingerprint: match self.after() {
                 Some(_) => {
                     fingerprint!("after {id} the first success came {N} later; the limit is {N}")
                 }
@@ -438,10 +392,10 @@ impl Recovery {
             summary: format!("after {id} ({action}) {seen}; the limit is {}", duration(limit)),
             time: Some(time),
             key: None,
-            explanation: vec![format!("{id} ended at {}.", seconds(self.ended))],
+            explanation: vec![format!("{id} ended at {}.", seconds(self.time.start))],
             operations: vec![],
             cycle: vec![],
-            outage: Some(Outage::during(self.ended..time)),
+            outage: Some(Outage::during(self.time.start..time)),
         }
     }
 }

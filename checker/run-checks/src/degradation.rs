@@ -1,19 +1,21 @@
-//! The second half of `recovery`: after each incident, the system serves as it did before. That
-//! finds metastable failures, which outlast their trigger.
+//! Compares a system with its baseline, to find failures that outlast their trigger.
 //!
-//! `checker_timeline::baseline` compares. This module turns that into a warning or a violation.
+//! `checker_timeline::baseline` compares. This module turns that into the warning `degraded`, which
+//! is about each incident, and into the second half of `recovery`, where `recovers_to` is about the
+//! whole run.
 
 use std::time::Duration;
 
 use checker_base::history::History;
 use checker_base::quantiles::duration;
 use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
-use checker_base::verdict::Verdict;
-use checker_timeline::baseline::{Calm, Miss, RATE_PERIOD, Severity, Throughput};
+use checker_base::verdict::{FaultReport, Verdict};
+use checker_timeline::baseline::{Calm, Miss, RATE_PERIOD, Scope, Throughput, calms_in};
 use checker_timeline::demands::Demands;
-use checker_timeline::host::{Exemption, Host};
+use checker_timeline::faults::faults;
+use checker_timeline::host::Host;
 use checker_timeline::operator;
-use checker_timeline::service::{Requests, Service};
+use checker_timeline::outages::{Selection, Service, Timeline};
 
 use super::recovery::NAME;
 
@@ -28,6 +30,7 @@ pub struct Degradation<'a> {
     pub history: &'a History,
     pub demands: &'a Demands,
     pub host: &'a Host,
+    /// The calm times, each compared with the time before its incident.
     pub calms: &'a [Calm],
     /// `recovers_within`, or its default.
     pub limit: Duration,
@@ -39,110 +42,155 @@ struct Finding {
     outcome: Outcome,
 }
 
+#[derive(Clone, Copy)]
 enum Outcome {
     Reached,
     NotCompared,
-    /// The system stayed below, but the time that the host took can explain that.
-    SlowHost(Exemption),
-    /// It was below when `stall_limit` ended the wait.
-    CutShort,
+    /// It was below from a time on, but the clients stopped before the limit.
+    CutShort {
+        from: u64,
+    },
     Below {
         from: u64,
     },
 }
 
 impl Degradation<'_> {
-    /// Returns the message of the warning `degraded`, unless `recovers_to` reports the same.
-    pub(crate) fn warning(&self) -> Option<String> {
-        if self.demands.recovers_to.is_some() {
-            let rate = self.finding(Severity::Violation).map(|finding| finding.outcome);
-            if matches!(rate, Some(Outcome::Below { .. } | Outcome::CutShort)) {
-                return None;
-            }
-        }
-        let Finding { text, outcome } = self.finding(Severity::Warning)?;
-        matches!(outcome, Outcome::Below { .. } | Outcome::CutShort).then_some(text)
+    /// Returns the message of the warning `degraded`, unless `host` explains it or `recovers_to`
+    /// reports the same.
+    pub(crate) fn warning(&self, host: &Host) -> Option<String> {
+        self.describe_degradation(host).filter(|_| !self.violates_recovers_to())
     }
 
     /// Describes the comparison. A run that did not get as far has none.
     pub fn remark(&self) -> Option<String> {
-        self.finding(Severity::Warning).map(|finding| finding.text)
+        self.of_incidents(&Host::default()).map(|finding| finding.text)
     }
 
     /// Adds the comparison to the report of a system that serves again. It changes the verdict
     /// only if the workload sets `recovers_to`.
     pub fn add_to(&self, served: Report) -> Report {
-        let has_minimum = self.demands.recovers_to.is_some();
-        let severity = if has_minimum { Severity::Violation } else { Severity::Warning };
-        let Some(Finding { text, outcome }) = self.finding(severity) else { return served };
-
-        let unknown = |detail| Report::new(NAME, Verdict::Unknown, detail);
-        match outcome {
-            Outcome::NotCompared if has_minimum => {
-                unknown(format!("`recovers_to` is set, but {text}"))
+        let text = match self.of_run(&Host::default()) {
+            None => self.remark(),
+            Some(Finding { text, outcome: Outcome::Reached }) => Some(text),
+            Some(Finding { text, outcome: Outcome::NotCompared }) => {
+                return unknown(format!("`recovers_to` is set, but {text}"));
             }
-            Outcome::SlowHost(exemption) if has_minimum => {
-                Report { exempt_ns: Some(exemption.slow), ..unknown(text) }
+            Some(Finding { text, outcome: Outcome::CutShort { .. } }) => {
+                return unknown(format!("{text}, but the clients stopped before the limit"));
             }
-            Outcome::CutShort if has_minimum => {
-                unknown(format!("{text}, but `stall_limit` ended the wait"))
+            Some(Finding { text, outcome: Outcome::Below { from } }) => {
+                return self.missed_recovers_to(&text, from);
             }
-            Outcome::Below { from } if has_minimum => self.violation(&text, from),
-            _ => Report { detail: format!("{}; {text}", served.detail), ..served },
-        }
+        };
+        let Some(text) = text else { return served };
+        Report { detail: format!("{}; {text}", served.detail), ..served }
     }
 
-    fn finding(&self, severity: Severity) -> Option<Finding> {
-        if let Some(miss) = self.first_miss(severity, self.host) {
-            let outcome = Outcome::Below { from: miss.time.start };
-            return Some(Finding { text: describe(&miss), outcome });
-        }
-        if let Some(miss) = self.first_miss(severity, &Host::default())
-            && let Some(exemption) = self.host.exemption(miss.healed, miss.time.end, u64::MAX)
+    fn describe_degradation(&self, host: &Host) -> Option<String> {
+        let Finding { text, outcome } = self.of_incidents(host)?;
+        let fault = self.first_fault_of(outcome.below_from()?);
+        let since = fault.map(|it| format!(" since {} ({})", it.id, it.action)).unwrap_or_default();
+        Some(format!("degraded{since}: {text}"))
+    }
+
+    /// Returns the fault since which a system that is below its baseline at a time has not been
+    /// back. A later fault that only interrupted that is not to blame.
+    fn first_fault_of(&self, time: u64) -> Option<FaultReport> {
+        let earlier = self.calms.iter().rev().skip_while(|calm| calm.time.end > time);
+        let degraded = earlier.take_while(|it| !it.shortfalls.is_empty() && !it.has_recovered());
+        let since = degraded.last().map_or(time, |calm| calm.time.start);
+        faults(self.history).into_iter().rfind(|it| it.began.is_some_and(|began| began <= since))
+    }
+
+    fn violates_recovers_to(&self) -> bool {
+        matches!(self.of_run(self.host), Some(Finding { outcome: Outcome::Below { .. }, .. }))
+    }
+
+    fn missed_recovers_to(&self, text: &str, from: u64) -> Report {
+        if !self.violates_recovers_to()
+            && let Some(exemption) = self.host.ever_slow()
         {
-            let text = exemption.doubt(&describe(&miss));
-            return Some(Finding { text, outcome: Outcome::SlowHost(exemption) });
+            return exemption.report(NAME, text);
         }
-        self.unfinished(severity).or_else(|| self.end_of_last_wait())
+
+        let percent = self.percent();
+        let summary = format!("{text}; it must reach {percent} of its earlier rate");
+        let mut explanation =
+            vec!["Every temporary fault had healed, and the nodes were back.".into()];
+        explanation.extend(self.describe_degradation(self.host).map(|it| format!("It was {it}.")));
+        let violation = Violation {
+            fingerprint: below_baseline(),
+            summary: summary.clone(),
+            time: Some(from),
+            key: None,
+            explanation,
+            operations: vec![],
+            cycle: vec![],
+            outage: None,
+        };
+        Report::invalid(NAME, summary, vec![violation])
     }
 
-    fn first_miss(&self, severity: Severity, host: &Host) -> Option<Miss> {
+    /// Compares each incident with the time before it.
+    fn of_incidents(&self, host: &Host) -> Option<Finding> {
+        let mut recoveries = self.calms.chunk_by(|_, next| next.continues_recovery);
+        let miss = recoveries.find_map(|parts| self.miss(parts, host));
+        let (_, throughput) = Throughput::of(self.history).unzip();
+        let has_stopped_early =
+            matches!(throughput, Some(Throughput::Reached { shortfall: true, .. }));
+        let last = self.calms.last().filter(|_| has_stopped_early);
+        miss.or_else(|| self.unfinished(last?, host))
+            .or_else(|| self.end_of_last_wait(Scope::Incident, host))
+    }
+
+    /// Compares the end of the run with the time before its first fault, for `recovers_to`.
+    fn of_run(&self, host: &Host) -> Option<Finding> {
+        self.demands.recovers_to?;
+        let calms = calms_in(Scope::Run, self.history, self.demands);
+        let stopped =
+            Throughput::of(self.history).map_or_else(|| self.final_heal(), |(time, _)| time);
+        let last = calms.last().filter(|calm| calm.time.end >= stopped);
+        last.and_then(|calm| self.miss(std::slice::from_ref(calm), host))
+            .or_else(|| self.unfinished(last?, host))
+            .or_else(|| self.end_of_last_wait(Scope::Run, host))
+    }
+
+    fn miss(&self, parts: &[Calm], host: &Host) -> Option<Finding> {
         let limit = u64::try_from(self.limit.as_nanos()).unwrap_or(u64::MAX);
-        self.calms.chunk_by(|_, next| next.continues_recovery).find_map(|parts| {
-            let miss = Calm::miss_across_rests(parts, severity, limit, host)?;
-            let is_outage = parts.iter().any(|calm| self.is_outage_for_other_checks(calm));
-            if is_outage { None } else { Some(miss) }
-        })
+        let miss = Miss::of(parts, limit, host)?;
+        if parts.iter().any(|calm| self.is_outage_for_other_checks(calm)) {
+            return None;
+        }
+        Some(Finding { text: describe(&miss), outcome: Outcome::Below { from: miss.time.start } })
     }
 
     /// `recovery` and `evidence` report a system that never serves again, and one that waits for
     /// its operator has not had its time.
     fn is_outage_for_other_checks(&self, calm: &Calm) -> bool {
-        let writes = Requests::among(self.history, |it| self.demands.tests_writing(it));
-        let last_heal = self.history.phase("heal").map_or(u64::MAX, |phase| phase.time);
-        let lasts_to_end = calm.time.end > last_heal;
-        let since = if lasts_to_end { calm.time.start.max(last_heal) } else { calm.time.start };
+        let writes = Timeline::of(self.history).requests(Selection::Writes(self.demands));
+        let lasts_to_end = calm.time.end > self.final_heal();
+        let since =
+            if lasts_to_end { calm.time.start.max(self.final_heal()) } else { calm.time.start };
         writes.since(since) == Service::NeverServed
             || operator::was_needed(self.history, calm.time.start, calm.time.end)
     }
 
-    /// Describes a shortfall of a kind, a key or the latency that outlasted the harness's wait.
-    fn unfinished(&self, severity: Severity) -> Option<Finding> {
-        let (_, Throughput::Reached { shortfall: true, .. }) = Throughput::of(self.history)? else {
-            return None;
-        };
-        let miss = self.calms.last()?.unfinished(severity, self.host)?;
-        // The check would have seen a miss, if the system had had its time.
-        let has_had_its_time = Duration::from_nanos(miss.time.end - miss.healed) >= self.limit;
-        if has_had_its_time {
+    /// Describes a shortfall during which the clients stopped, before the system had had its time.
+    fn unfinished(&self, calm: &Calm, host: &Host) -> Option<Finding> {
+        let miss = Miss::unfinished(calm, host)?;
+        if Duration::from_nanos(miss.time.end - miss.healed) >= self.limit {
             return None;
         }
-        Some(Finding { text: describe(&miss), outcome: Outcome::CutShort })
+        Some(Finding {
+            text: describe(&miss),
+            outcome: Outcome::CutShort { from: miss.time.start },
+        })
     }
 
     /// Reads why the harness stopped its clients. Runs of releases up to 2852b448 stopped them by
     /// another rule, and keep their result that way.
-    fn end_of_last_wait(&self) -> Option<Finding> {
+    fn end_of_last_wait(&self, scope: Scope, host: &Host) -> Option<Finding> {
         let (time, throughput) = Throughput::of(self.history)?;
         let (text, outcome) = match throughput {
             Throughput::NoBaseline => (NO_BASELINE.into(), Outcome::NotCompared),
@@ -154,43 +202,45 @@ impl Degradation<'_> {
             }
             Throughput::Below { of, baseline, successes, waited_ns } => {
                 let from = time.saturating_sub(waited_ns);
-                let waited = Duration::from_nanos(waited_ns);
+                // A system that has recovered would have had those successes within this time.
+                let enough = successes as f64 / (scope.fraction(self.demands) * baseline);
+                if host.outage_exemption(from, time, (1e9 * enough) as u64).is_some() {
+                    return None;
+                }
                 let text = format!(
                     "after the heal, {:.1} {} succeeded per second for {}; the baseline was \
                      {baseline:.1}",
-                    successes as f64 / waited.as_secs_f64(),
+                    1e9 * successes as f64 / waited_ns as f64,
                     of.name(),
                     duration(waited_ns),
                 );
-                // A system that has recovered would have had those successes within this time.
-                let enough = successes as f64 / (self.demands.fraction_of_baseline() * baseline);
-                match self.host.outage_exemption(from, time, (1e9 * enough) as u64) {
-                    Some(exemption) => (exemption.doubt(&text), Outcome::SlowHost(exemption)),
-                    None if waited < self.limit => (text, Outcome::CutShort),
-                    None => (text, Outcome::Below { from }),
+                let limit_from =
+                    if scope == Scope::Run { from.max(self.final_heal()) } else { from };
+                if Duration::from_nanos(time.saturating_sub(limit_from)) < self.limit {
+                    (text, Outcome::CutShort { from })
+                } else {
+                    (text, Outcome::Below { from })
                 }
             }
         };
         Some(Finding { text, outcome })
     }
 
-    fn violation(&self, text: &str, from: u64) -> Report {
-        let summary = format!("{text}; it must reach {} of its earlier rate", self.percent());
-        let violation = Violation {
-            fingerprint: below_baseline(),
-            summary: summary.clone(),
-            time: Some(from),
-            key: None,
-            explanation: vec!["Every temporary fault had healed, and the nodes were back.".into()],
-            operations: vec![],
-            cycle: vec![],
-            outage: None,
-        };
-        Report::invalid(NAME, summary, vec![violation])
+    fn final_heal(&self) -> u64 {
+        self.history.phase("heal").map_or(u64::MAX, |phase| phase.time)
     }
 
     fn percent(&self) -> String {
-        format!("{:.0} %", 100.0 * self.demands.fraction_of_baseline())
+        format!("{:.0} %", 100.0 * Scope::Run.fraction(self.demands))
+    }
+}
+
+impl Outcome {
+    fn below_from(self) -> Option<u64> {
+        match self {
+            Self::CutShort { from } | Self::Below { from } => Some(from),
+            Self::Reached | Self::NotCompared => None,
+        }
     }
 }
 
@@ -201,6 +251,10 @@ pub fn is_violated_in(report: &Report) -> bool {
 
 fn below_baseline() -> Fingerprint {
     fingerprint!("after the heal the system stayed below its baseline")
+}
+
+fn unknown(detail: String) -> Report {
+    Report::new(NAME, Verdict::Unknown, detail)
 }
 
 fn describe(miss: &Miss) -> String {
@@ -215,5 +269,5 @@ fn describe(miss: &Miss) -> String {
         let to = seconds(miss.time.end);
         format!("was below its baseline for {length} between {from} and {to}")
     };
-    format!("after the heal at {healed}, the system {what} ({})", miss.shortfall)
+    format!("{}; after the heal at {healed}, the system {what}", miss.shortfall)
 }

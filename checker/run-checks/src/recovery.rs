@@ -12,6 +12,7 @@ use checker_timeline::conditions::conditions_at;
 use checker_timeline::faults::by_fault;
 use checker_timeline::host::Host;
 use checker_timeline::operator;
+use checker_timeline::outages::{Selection, Timeline};
 use checker_timeline::pauses::writes_held;
 use checker_timeline::responses::is_served;
 
@@ -132,10 +133,11 @@ impl<'a> Wait<'a> {
                 && !operation.changes_only_client()
         });
         let kinds: BTreeSet<_> = before.map(|operation| operation.kind()).collect();
+        let timeline = Timeline::of(history);
         if kinds.is_empty() {
-            vec![Self::of(history, heal, None)]
+            vec![Self::of(history, &timeline, heal, None)]
         } else {
-            kinds.into_iter().map(|kind| Self::of(history, heal, Some(kind))).collect()
+            kinds.into_iter().map(|kind| Self::of(history, &timeline, heal, Some(kind))).collect()
         }
     }
 
@@ -165,29 +167,25 @@ impl<'a> Wait<'a> {
         Some(Self { kind, key: Some(key), heal, asked: Some(heal), served: None, end })
     }
 
-    fn of(history: &'a History, heal: u64, kind: Option<&'a str>) -> Self {
-        let of_kind = || {
-            let is_meant = |operation: &View<'_>| kind.is_none_or(|kind| operation.kind() == kind);
-            history.views().filter(is_meant)
-        };
-        let after = || of_kind().filter(|operation| operation.invoked_time() >= heal);
+    fn of(history: &'a History, timeline: &Timeline<'_>, heal: u64, kind: Option<&'a str>) -> Self {
+        let selection = kind.map_or(Selection::All, Selection::Kind);
+        let requests = timeline.requests(selection);
         // An operation that is open at the heal is a request.
-        let waits = |operation: View<'_>| {
-            operation.invoked_time() < heal
-                && operation.completed_time().is_none_or(|end| end > heal)
-        };
+        let is_open = timeline.waits(selection).any(|(_, it)| it.start < heal && heal < it.end);
         // If the harness held back writes at the heal, their time begins with the next one.
         let was_held = writes_held(history).contains(&heal)
             && kind.is_some_and(|kind| Access::of(kind).may_write());
-        let asked = if !was_held && of_kind().any(waits) {
-            Some(heal)
-        } else {
-            after().map(|operation| operation.invoked_time()).min()
-        };
+        let asked = if is_open && !was_held { Some(heal) } else { requests.first_since(heal) };
         // By chance there may be no request of this kind, but some client must ask for something.
         let asked = if asked.is_none() && kind.is_none() { Some(heal) } else { asked };
-        let served = after().filter(is_served).filter_map(|operation| operation.completed_time());
-        Self { kind, key: None, heal, asked, served: served.min(), end: end(history) }
+        Self {
+            kind,
+            key: None,
+            heal,
+            asked,
+            served: requests.since(heal).time(),
+            end: end(history),
+        }
     }
 
     fn evaluate(&self, history: &History, within: Duration, host: &Host) -> Report {
@@ -196,6 +194,14 @@ impl<'a> Wait<'a> {
             return Report::new(NAME, Verdict::Valid, "");
         }
         self.exempted(history, within, host).unwrap_or_else(|| self.violation(history, within))
+    }
+
+    fn selection(&self) -> Selection<'_> {
+        match (self.kind, &self.key) {
+            (Some(kind), Some(key)) => Selection::Key { kind, key },
+            (Some(kind), None) => Selection::Kind(kind),
+            (None, _) => Selection::All,
+        }
     }
 
     /// The time until the first success or the end of the history.
@@ -268,7 +274,8 @@ impl<'a> Wait<'a> {
             return unknown(&why);
         }
         let limit = within.as_nanos() as u64;
-        let exemption = host.outage_exemption(self.since(), self.until(history), limit)?;
+        let outage = self.since()..self.until(history);
+        let exemption = Timeline::of(history).exemption(host, self.selection(), &outage, limit)?;
         Some(exemption.report(NAME, &format!("after the heal the system {}", self.describe())))
     }
 

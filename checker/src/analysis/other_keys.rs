@@ -7,7 +7,7 @@ use checker_base::history::{Access, History, Outcome, ValueId, Values, View};
 use checker_base::models::Model;
 use checker_base::report::{Report, Violation};
 use checker_base::text::{describe, describe_value, name};
-use checker_timeline::service::begun_between;
+use checker_timeline::between::begun_between;
 use rustc_hash::FxHashMap;
 
 /// So many violations are explained, because each needs a pass over the history.

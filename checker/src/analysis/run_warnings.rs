@@ -1,6 +1,7 @@
 //! Adds the warnings of a run to its verdict, given the limits that its workload sets on outages.
 
 use checker_base::history::{Access, History};
+use checker_base::report::Report;
 use checker_base::verdict::Verdict;
 use checker_run_checks::warnings::{OutageLimits, warnings};
 use checker_run_checks::{availability, progress};
@@ -11,8 +12,13 @@ use crate::checks::Run;
 
 /// Adds the warnings to a verdict that has its reports and its incidents.
 pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
-    let limits =
-        OutageLimits { tolerated: tolerated_outage(run, verdict), of_writes: write_limit(run) };
+    let has_failed = |name| verdict.check(name).is_some_and(reports_outage);
+    let limits = OutageLimits {
+        tolerated: tolerated_outage(run),
+        progress: run.plan.expect.progress,
+        is_reported: has_failed(progress::NAME) || has_failed(availability::NAME),
+        of_writes: write_limit(run),
+    };
     for warning in warnings(run.degradation(history), &verdict.incidents, limits) {
         if run.demands.allowed_warnings.contains(&warning.kind) {
             verdict.allowed_warnings.push(warning);
@@ -22,13 +28,13 @@ pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
     }
 }
 
-/// Returns the longest outage that needs no warning: the workload allows it, or a check reports it.
-fn tolerated_outage(run: &Run, verdict: &RunVerdict) -> Option<u64> {
-    let has_failed = |name| verdict.check(name).is_some_and(|it| it.verdict != Verdict::Valid);
-    if has_failed(progress::NAME) || has_failed(availability::NAME) {
-        return Some(u64::MAX);
-    }
+/// An outage that a slow host may explain must not hide one that it cannot.
+fn reports_outage(check: &Report) -> bool {
+    check.verdict != Verdict::Valid && !check.is_exempt()
+}
 
+/// Returns the longest write outage that the workload allows.
+fn tolerated_outage(run: &Run) -> Option<u64> {
     let mut limits = write_gap_limits(run);
     limits.extend(run.plan.options.gap_max);
     if let Some(progress) = run.plan.expect.progress {

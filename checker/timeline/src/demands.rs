@@ -7,9 +7,6 @@ use checker_base::options::{CheckOptions, Options, StreamOptions};
 use checker_base::report::WarningKind;
 use serde::{Deserialize, Serialize};
 
-/// The fraction of the baseline that counts as recovery, unless the workload sets another.
-const RECOVERS_TO: f64 = 0.5;
-
 /// The object `demands` of `run.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -22,9 +19,10 @@ pub struct Demands {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub reads: BTreeSet<String>,
     /// Whether clients use only the leader that the harness sees, instead of trying every node.
+    /// It is part of the released `run.json`, although no check needs it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub routed: bool,
-    /// The fraction of the baseline below which the run fails. Without it, there is only a warning.
+    /// The fraction of the rate before the first fault that the system must reach in the end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recovers_to: Option<f64>,
     /// The warnings that the workload accepts.
@@ -82,11 +80,6 @@ impl Demands {
     pub fn of(history: &History) -> Self {
         let line = history.nemesis().iter().find(|line| line.f == Self::F);
         line.and_then(|line| Self::deserialize(&line.value).ok()).unwrap_or_default()
-    }
-
-    /// Returns the fraction of the baseline at which the system has recovered.
-    pub fn fraction_of_baseline(&self) -> f64 {
-        self.recovers_to.unwrap_or(RECOVERS_TO)
     }
 
     /// Whether an operation may change its object. A custom object lists the ones that do not.

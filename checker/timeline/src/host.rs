@@ -6,7 +6,7 @@
 //! stretched deadline fails. `noise.rs` computes the lost time, for the checks and the harness.
 //!
 //! Nodes that respond quickly were not held up, so their waits for a CPU exempt no outage
-//! (`responses.rs`).
+//! (`responses.rs`). [`crate::outages::Timeline::exemption`] says which parts of an outage count.
 
 mod noise;
 mod responses;
@@ -120,15 +120,27 @@ impl Host {
 
     /// Returns an exemption if a wait ended within its stretched limit.
     pub fn exemption(&self, from: u64, to: u64, limit: u64) -> Option<Exemption> {
-        Exemption::of(&self.losses, from, to, limit)
+        Exemption::of(self.slow(from, to), to.saturating_sub(from), limit)
     }
 
-    /// Returns an exemption if an outage ended within its stretched limit. The outage counts only
-    /// until the last request, because nothing is known about the time after it.
+    /// Returns an exemption if a time in which nothing succeeded ended within its stretched limit.
     pub fn outage_exemption(&self, from: u64, to: u64, limit: u64) -> Option<Exemption> {
+        let outage = from..to;
+        self.exemption_for_parts(&outage, std::slice::from_ref(&outage), limit)
+    }
+
+    /// Does the same for an outage of which the host can explain only some parts. The outage counts
+    /// until the last request, because nothing is known about the time after it.
+    pub(crate) fn exemption_for_parts(
+        &self,
+        outage: &Range<u64>,
+        parts: &[Range<u64>],
+        limit: u64,
+    ) -> Option<Exemption> {
         let last_asked = self.responses.last;
-        let known_until = if last_asked > from { to.min(last_asked) } else { to };
-        Exemption::of(&self.outage_losses, from, known_until, limit)
+        let end = if last_asked > outage.start { outage.end.min(last_asked) } else { outage.end };
+        let lost_in = |part: &Range<u64>| lost(&self.outage_losses, part.start, part.end.min(end));
+        Exemption::of(parts.iter().map(lost_in).sum(), end.saturating_sub(outage.start), limit)
     }
 
     /// Whether the host slowed the requests of a phase down. Too few successes are its doing only
@@ -231,9 +243,8 @@ pub struct Exemption {
 }
 
 impl Exemption {
-    fn of(losses: &[Loss], from: u64, to: u64, limit: u64) -> Option<Self> {
-        let slow = lost(losses, from, to);
-        let explains_delay = slow > 0 && to.saturating_sub(from) <= limit.saturating_add(slow);
+    fn of(slow: u64, length: u64, limit: u64) -> Option<Self> {
+        let explains_delay = slow > 0 && length <= limit.saturating_add(slow);
         explains_delay.then_some(Self { slow })
     }
 

@@ -4,21 +4,21 @@
 #![allow(rustdoc::private_intra_doc_links)]
 
 pub mod baseline;
+pub mod between;
 pub mod conditions;
 pub mod demands;
 pub mod disk_losses;
 pub mod faults;
-pub mod gaps;
 pub mod host;
 pub mod last_reads;
 pub mod leaders;
 pub mod lost_responses;
 pub mod not_ready;
 pub mod operator;
+pub mod outages;
 pub mod pauses;
 pub mod responses;
 pub mod roles;
-pub mod service;
 pub mod shard_leaders;
 pub mod suite;
 pub mod symptoms;

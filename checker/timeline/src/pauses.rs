@@ -23,16 +23,26 @@ pub fn rests(history: &History) -> Vec<Range<u64>> {
     Note::RestStarted.lines(history).zip(ends).map(|(start, end)| start.time..end).collect()
 }
 
-/// Lists the times in which clients were not allowed to write, without overlaps.
-pub fn without_writes(history: &History) -> Vec<Range<u64>> {
-    united(rests(history).into_iter().chain([writes_held(history)]))
-}
-
 /// Returns how much of a time falls into pauses that do not overlap.
 pub fn paused(pauses: &[Range<u64>], time: &Range<u64>) -> u64 {
     let overlap =
         |pause: &Range<u64>| time.end.min(pause.end).saturating_sub(time.start.max(pause.start));
     pauses.iter().map(overlap).fold(0, u64::saturating_add).min(time.end.saturating_sub(time.start))
+}
+
+/// Returns the parts of some times that lie outside pauses, which are in order.
+pub(crate) fn without(times: &[Range<u64>], pauses: &[Range<u64>]) -> Vec<Range<u64>> {
+    let mut parts = Vec::new();
+    for time in times {
+        let mut from = time.start;
+        for pause in pauses.iter().filter(|it| it.start < time.end && time.start < it.end) {
+            parts.push(from..pause.start);
+            from = pause.end;
+        }
+        parts.push(from..time.end);
+    }
+    parts.retain(|part| !part.is_empty());
+    parts
 }
 
 /// Lists the times in which no test command used the network, in order.
@@ -46,7 +56,7 @@ fn spans(history: &History, f: &'static str) -> impl Iterator<Item = Range<u64>>
 }
 
 /// Sorts times, and joins those that overlap.
-pub(crate) fn united(times: impl Iterator<Item = Range<u64>>) -> Vec<Range<u64>> {
+pub fn united(times: impl Iterator<Item = Range<u64>>) -> Vec<Range<u64>> {
     let mut times = Vec::from_iter(times);
     times.sort_unstable_by_key(|time| time.start);
     let mut united: Vec<Range<u64>> = Vec::new();

@@ -17,3 +17,8 @@ pub fn is_served(operation: &View<'_>) -> bool {
         Outcome::Info | Outcome::Open => false,
     }
 }
+
+/// Whether the system responded to an operation, but not with a result.
+pub fn is_error_response(operation: &View<'_>) -> bool {
+    matches!(operation.cause(), Some(Cause::Error | Cause::NotUnderstood))
+}

@@ -18,14 +18,13 @@ use anyhow::Context;
 use checker_base::history::{Cause, Event, EventType, Process, Stage, operation_kind};
 use checker_base::nemesis::{self, FaultLine, Note};
 use checker_base::verdict::OutcomeCounts;
-use checker_timeline::baseline::Tracker;
-use checker_timeline::demands::Demands;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+pub use self::baseline::Comparisons;
 pub use self::feed::Feed;
 use self::service::Nodes;
 pub use self::service::{Leaders, Service, Shortfall};
@@ -71,7 +70,7 @@ struct State {
     counts: BTreeMap<String, OutcomeCounts>,
     /// What nodes did for clients.
     nodes: Nodes,
-    tracker: Tracker,
+    comparisons: Comparisons,
     /// The current phase of the run.
     phase: String,
     /// The open operation of each process.
@@ -173,7 +172,7 @@ impl Recorder {
             next_index: 0,
             counts: BTreeMap::new(),
             nodes: Nodes::default(),
-            tracker: Tracker::new(&Demands::default()),
+            comparisons: Comparisons::default(),
             open: BTreeMap::new(),
             served: BTreeMap::new(),
             requested: BTreeMap::new(),
@@ -365,7 +364,7 @@ impl State {
         }
         self.next_index += 1;
         self.count(event, cause);
-        baseline::track(&mut self.tracker, event, cause);
+        self.comparisons.track(event, cause);
     }
 
     /// Updates the current phase, the open operations and the statistics for an event.
@@ -383,6 +382,11 @@ impl State {
         if event.process == Process::Nemesis {
             if let Some(stage) = event.stage {
                 self.nodes.note_fault(stage, event.time);
+            }
+            if event.f == "leader"
+                && let Some(node) = &event.node
+            {
+                self.nodes.note_leader(node);
             }
             return;
         }

@@ -81,8 +81,8 @@ pub(super) struct RunOptions {
     /// Number of consecutive seeds [default: the workload's, or 1]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     repeat: Option<u64>,
-    /// Repeat a run up to N times if it is unknown only for lack of evidence; a later pass is
-    /// reported as flaky
+    /// Repeat a run up to N times if it is unknown only for lack of evidence, or for a warning on a
+    /// slow host; a later pass is reported as flaky
     #[arg(long, value_name = "N", default_value_t = 0)]
     retries: u16,
     /// The directory of runs
@@ -479,20 +479,24 @@ impl RunOptions {
         loop {
             let run = perform(workload, file, seed, options, interrupt, held).await;
             let has_retries = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
-            if !has_retries || !run.may_repeat() {
+            if !has_retries || !run.may_repeat(self.warnings.deny_warnings) {
                 let run = run.reproducing(&workload.reproduces);
-                let mut run = RunRecord { earlier, ..run };
-                if let Err(error) = self.warnings.apply(&mut run) {
-                    explain_failure(&error, &options.command);
-                    run.outcome = Outcome::Failed(sanitize::line(&format!("{error:#}")));
-                }
-                return run;
+                return self.apply_warnings(RunRecord { earlier, ..run }, options);
             }
+            let run = self.apply_warnings(run, options);
             let number = earlier.len() + 1;
             let reason = sanitize::line(&run.reason());
             err!("faultline: attempt {number} was unknown, and is repeated: {reason}");
             earlier.push(run);
         }
+    }
+
+    fn apply_warnings(&self, mut run: RunRecord, options: &Options) -> RunRecord {
+        if let Err(error) = self.warnings.apply(&mut run) {
+            explain_failure(&error, &options.command);
+            run.outcome = Outcome::Failed(sanitize::line(&format!("{error:#}")));
+        }
+        run
     }
 
     /// Returns the number of runs of all workloads.

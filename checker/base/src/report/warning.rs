@@ -15,6 +15,9 @@ pub struct Warning {
     pub message: String,
     /// What to do.
     pub advice: String,
+    /// Whether a slow host may explain it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub slow_host: bool,
 }
 
 /// The kinds of warnings. A name never changes, and `faultline explain` prints its comment.
@@ -38,12 +41,11 @@ pub enum WarningKind {
     /// The leader was down or isolated and the other nodes were a majority, but none of them ever
     /// took over. So the run did not test failover.
     NoFailover,
-    /// A healthy majority accepted no write for over 5 s. Say how long an outage may be with
-    /// `expect.progress`, or set that to `off`.
+    /// A healthy majority accepted no write for over 5 s, or seems to have missed
+    /// `expect.progress`. Say with that key how long an outage may be, or set it to `off`.
     WriteOutage,
     /// After an incident, the system did not serve as it did before within `recovers_within`: it
-    /// had more errors, less than half the rate, or ten times the latency. `expect.recovers_to`
-    /// makes a lower rate a failure.
+    /// had more errors, less than half the rate, or ten times the latency.
     Degraded,
     /// A healthy replica applied no entry for `recovers_within`, although another was ahead.
     StuckReplica,
@@ -102,15 +104,31 @@ impl Warning {
     pub const FOR_FAILOVER: &str =
         "make sure that the other nodes can vote, and that the fault outlasts an election";
 
+    pub fn new(kind: WarningKind, message: String, advice: &str) -> Self {
+        Self { kind, message, advice: advice.into(), slow_host: false }
+    }
+
+    /// Says that a slow host may explain it.
+    pub fn on_slow_host(self) -> Self {
+        let message = format!("{}, but the host was slow", self.message);
+        let advice = "repeat the run with less load on this machine, or with `--retries`".into();
+        Self { message, advice, slow_host: true, ..self }
+    }
+
     /// Warns that a search did not test failover.
     pub fn no_failover(message: String) -> Self {
-        Self { kind: WarningKind::NoFailover, message, advice: Self::FOR_FAILOVER.into() }
+        Self::new(WarningKind::NoFailover, message, Self::FOR_FAILOVER)
     }
 
     /// Puts a suspicion of a search on the page of its run.
     pub fn suspicion(message: String) -> Self {
-        let advice = "no check fails for this, so look for it with `faultline logs`".into();
-        Self { kind: WarningKind::Suspicion, message, advice }
+        let advice = "no check fails for this, so look for it with `faultline logs`";
+        Self::new(WarningKind::Suspicion, message, advice)
+    }
+
+    /// Whether there are warnings, and a slow host may explain all of them.
+    pub fn are_due_to_host(warnings: &[Self]) -> bool {
+        !warnings.is_empty() && warnings.iter().all(|warning| warning.slow_host)
     }
 
     /// Whether it is about the system, and not about the workload.

@@ -3,11 +3,11 @@
 use checker_base::history::{Event, History, Outcome, View};
 use checker_base::nemesis::ProcessEnd;
 use checker_base::report::{Report, Violation};
+use checker_timeline::between::completed_between;
 use checker_timeline::conditions::{Period, has_one_voter, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::faults;
 use checker_timeline::responses::is_served;
-use checker_timeline::service::completed_between;
 use checker_timeline::symptoms::{Processes, Symptom};
 
 use super::disks::{Disks, Disturbance, Trouble};

@@ -6,9 +6,9 @@ use checker_base::history::{ADAPTER_IS_STARTING, History};
 use checker_base::report::{Report, Violation};
 use checker_base::text::last_error;
 use checker_base::verdict::Verdict;
+use checker_timeline::between::begun_between;
 use checker_timeline::demands::Demands;
 use checker_timeline::responses::is_served;
-use checker_timeline::service::begun_between;
 
 use super::{refusals, shared_disks};
 

@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 use checker_base::history::{Event, History, View};
 use checker_base::nemesis::{self, FaultLine, Note};
 use checker_base::text::escaped;
+use checker_timeline::between::completed_between;
 use checker_timeline::demands::Demands;
 use checker_timeline::responses::is_served;
-use checker_timeline::service::completed_between;
 
 /// A process needs a moment to exit, in which its other threads still serve. In nanoseconds.
 const TIME_TO_EXIT: u64 = 100_000_000;

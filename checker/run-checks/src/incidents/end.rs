@@ -7,7 +7,7 @@
 use checker_base::history::History;
 use checker_timeline::baseline::{Calm, RATE_PERIOD};
 use checker_timeline::demands::Demands;
-use checker_timeline::service::{Requests, Service};
+use checker_timeline::outages::{Requests, Selection, Service, Timeline};
 use checker_timeline::suite::is_single_test;
 
 /// How an incident ends.
@@ -36,13 +36,18 @@ pub(super) enum Recovery<'a> {
 }
 
 impl<'a> Recovery<'a> {
-    pub(super) fn of(history: &History, demands: &Demands, calms: &'a [Calm]) -> Self {
+    pub(super) fn of(
+        history: &History,
+        timeline: &Timeline<'_>,
+        demands: &Demands,
+        calms: &'a [Calm],
+    ) -> Self {
         if is_single_test(history) {
             return Self::WithHeal;
         }
         Self::ByRequests {
-            writes: Requests::among(history, |operation| demands.tests_writing(operation)),
-            all: Requests::among(history, |_| true),
+            writes: timeline.requests(Selection::Writes(demands)),
+            all: timeline.requests(Selection::All),
             calms,
         }
     }

@@ -11,19 +11,16 @@ mod end;
 mod unprovoked;
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
-use checker_base::history::{History, Outcome, Stage, View};
+use checker_base::history::{History, Stage};
 use checker_base::sort::SharedSort;
 use checker_timeline::baseline::{Calm, RATE_PERIOD, calms};
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::{by_fault, faults};
-use checker_timeline::gaps::{self, Gap};
 use checker_timeline::host::Host;
 use checker_timeline::leaders::Leaders;
-use checker_timeline::pauses::{rests, without_writes};
-use checker_timeline::responses::is_served;
+use checker_timeline::outages::{Gaps, Selection, Success, Timeline};
 use checker_timeline::shard_leaders::ShardLeaders;
 use checker_timeline::suite::is_single_test;
 use checker_timeline::symptoms::Processes;
@@ -92,11 +89,12 @@ pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
 
 /// The same for a run, whose calm times and host are known.
 pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host) -> Vec<Incident> {
-    let mut incidents = of_faults(history, demands, calms);
+    let timeline = Timeline::of(history);
+    let mut incidents = of_faults(history, &Recovery::of(history, &timeline, demands, calms));
     if !calms.is_empty() {
         comparison::add(&mut incidents, calms, host);
     }
-    incidents.extend(unprovoked::between(&incidents, history, demands));
+    incidents.extend(unprovoked::between(&incidents, history, &timeline, demands));
     if incidents.is_empty() {
         return incidents;
     }
@@ -104,13 +102,13 @@ pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host)
     incidents.shared_sort_by_key(|incident| incident.began);
     add_leaders(&mut incidents, history);
     add_isolations(&mut incidents, history);
-    add_gaps(&mut incidents, history, demands);
+    add_gaps(&mut incidents, history, &timeline, demands);
     add_exits(&mut incidents, history);
     incidents
 }
 
 /// Returns the incidents that faults began, with only their faults and times.
-fn of_faults(history: &History, demands: &Demands, calms: &[Calm]) -> Vec<Incident> {
+fn of_faults(history: &History, recovery: &Recovery<'_>) -> Vec<Incident> {
     let plans = by_fault(history, Stage::Plan);
     let planned = |id: &str| plans.get(&Some(id)).map_or(0, |plan| plan.time);
     let injected = faults(history).into_iter().filter(|fault| fault.began.is_some());
@@ -119,7 +117,6 @@ fn of_faults(history: &History, demands: &Demands, calms: &[Calm]) -> Vec<Incide
         return Vec::new();
     }
 
-    let recovery = Recovery::of(history, demands, calms);
     let last_heal = history.phase("heal").map_or(u64::MAX, |phase| phase.time);
 
     let mut incidents: Vec<Incident> = Vec::new();
@@ -190,36 +187,59 @@ fn add_isolations(incidents: &mut [Incident], history: &History) {
     }
 }
 
-fn add_gaps(incidents: &mut [Incident], history: &History, demands: &Demands) {
+fn add_gaps(
+    incidents: &mut [Incident],
+    history: &History,
+    timeline: &Timeline<'_>,
+    demands: &Demands,
+) {
     if is_single_test(history) {
         return; // It has no clients.
     }
-    let is_ok = |operation: &View<'_>| operation.outcome() == Outcome::Ok;
-    let of_writes = gaps::among_writes(history, |operation| demands.is_write(operation), is_ok);
-    let of_reads = gaps::among(history, |operation| !demands.is_write(operation), is_ok);
-    let of_all = gaps::among(history, |_| true, is_served);
-    let rests = rests(history);
-    let without_writes = without_writes(history);
+    // The final reads include no writes.
+    let writes_end = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
+    let acknowledged = Timeline::counting(history, Success::Ok);
+    let of_all = LongestGaps::of(timeline, Selection::All);
+    let of_writes = LongestGaps::of(&acknowledged, Selection::Writes(demands));
+    let of_reads = LongestGaps::of(&acknowledged, Selection::Reads(demands));
 
     let mut next = u64::MAX;
     for incident in incidents.iter_mut().rev() {
         // Clients that hang in reads attempt no write, and the other way round.
-        let total = longest_gap(incident, &of_all, &rests, next);
-        if !of_writes.is_empty() {
-            incident.write_gap_ns =
-                longest_gap(incident, &of_writes, &without_writes, next).max(total);
+        if of_writes.exist() {
+            let total = of_all.during(incident, next.min(writes_end));
+            incident.write_gap_ns = of_writes.during(incident, next).max(total);
         }
-        if !of_reads.is_empty() {
-            incident.read_gap_ns = longest_gap(incident, &of_reads, &rests, next).max(total);
+        if of_reads.exist() {
+            incident.read_gap_ns =
+                of_reads.during(incident, next).max(of_all.during(incident, next));
         }
         next = incident.began;
     }
 }
 
-/// A gap that begins in an incident counts until the `next` one: reads may return after writes.
-fn longest_gap(incident: &Incident, gaps: &[Gap], pauses: &[Range<u64>], next: u64) -> Option<u64> {
-    let length = |gap: &Gap| gap.within(incident.began, next, pauses).length();
-    gaps::overlapping(gaps, incident.began, incident.end()).map(length).max()
+/// Finds the longest gap of some operations in each incident.
+struct LongestGaps<'a> {
+    timeline: &'a Timeline<'a>,
+    selection: Selection<'a>,
+    gaps: Gaps,
+}
+
+impl<'a> LongestGaps<'a> {
+    fn of(timeline: &'a Timeline<'a>, selection: Selection<'a>) -> Self {
+        Self { timeline, selection, gaps: timeline.gaps(selection, 0) }
+    }
+
+    fn exist(&self) -> bool {
+        !self.gaps.long.is_empty()
+    }
+
+    /// A gap that begins in an incident counts `until` a later time: reads may return after writes.
+    fn during(&self, incident: &Incident, until: u64) -> Option<u64> {
+        let own = self.gaps.overlapping(&(incident.began..incident.end())).iter();
+        own.map(|gap| self.timeline.part(self.selection, gap, &(incident.began..until)).length())
+            .max()
+    }
 }
 
 fn add_exits(incidents: &mut [Incident], history: &History) {

@@ -2,14 +2,11 @@
 
 use std::ops::Range;
 
-use checker_base::history::{History, View};
-use checker_base::sort::SharedSort;
+use checker_base::history::History;
 use checker_timeline::demands::Demands;
-use checker_timeline::gaps::{self, Gap};
 use checker_timeline::leaders::Leaders;
-use checker_timeline::pauses::without_writes;
-use checker_timeline::responses::is_served;
-use checker_timeline::service::success_times;
+use checker_timeline::outages::{Gaps, Selection, Timeline};
+use checker_timeline::pauses::united;
 use checker_timeline::suite::Outline;
 
 use super::Incident;
@@ -29,21 +26,19 @@ const NEVER: u64 = u64::MAX;
 pub(super) fn between(
     of_faults: &[Incident],
     history: &History,
+    timeline: &Timeline<'_>,
     demands: &Demands,
 ) -> Vec<Incident> {
     let Some(drive) = history.phase("drive") else { return Vec::new() };
     let end = history.phase("final-reads").map_or(NEVER, |phase| phase.time);
-    let outages = Outages::of(history, demands);
+    let outages = Outages::of(history, timeline, demands);
     let leaders = Leaders::of(history);
 
     let mut incidents = Vec::new();
     for calm in calm_times(drive.time..end, of_faults) {
-        let mut spans = outages.within(&calm);
-        spans.extend(elections(&leaders, &calm));
-        spans.shared_sort_by_key(|span| span.start);
-
+        let outages = outages.iter().flat_map(|outages| outages.within(&calm));
         // An outage and the elections during it are one incident.
-        for span in joined(spans) {
+        for span in united(outages.chain(elections(&leaders, &calm))) {
             let recovered = if span.end == NEVER { None } else { Some(span.end) };
             incidents.push(Incident { began: span.start, recovered, ..Incident::default() });
         }
@@ -64,46 +59,48 @@ fn calm_times(whole: Range<u64>, incidents: &[Incident]) -> Vec<Range<u64>> {
 }
 
 /// The times in which clients waited for a write, or for anything if they only read.
-#[derive(Default)]
-struct Outages {
-    gaps: Vec<Gap>,
-    /// The times that the gaps leave out.
-    pauses: Vec<Range<u64>>,
+struct Outages<'a> {
+    timeline: &'a Timeline<'a>,
+    selection: Selection<'a>,
     length_min: u64,
+    gaps: Gaps,
 }
 
-impl Outages {
-    fn of(history: &History, demands: &Demands) -> Self {
+impl<'a> Outages<'a> {
+    fn of(history: &History, timeline: &'a Timeline<'a>, demands: &'a Demands) -> Option<Self> {
         if Outline::of(history).is_some() {
-            return Self::default(); // A test command may run for any time.
+            return None; // A test command may run for any time.
         }
         let has_writes = history.views().any(|it| demands.is_write(&it));
-        let counts = |it: &View<'_>| !has_writes || demands.tests_writing(it);
-
-        let successes = success_times(history, counts);
-        let mut pauses = Vec::from_iter(successes.windows(2).map(|pair| pair[1] - pair[0]));
-        pauses.sort_unstable();
-        let Some(usual) = pauses.get(pauses.len() / 2) else { return Self::default() };
+        let selection = if has_writes { Selection::Writes(demands) } else { Selection::All };
+        let usual = usual_pause(timeline, selection)?;
         let length_min = usual.saturating_mul(MISSED_WRITES_MIN).max(OUTAGE_MIN);
-
-        let mut gaps = gaps::among_writes(history, counts, is_served);
-        // The wait for the first success belongs to the start of the cluster.
-        gaps.retain(|gap| gap.before.is_some() && gap.length() > length_min);
-        Self { gaps, pauses: without_writes(history), length_min }
+        Some(Self { timeline, selection, length_min, gaps: timeline.gaps(selection, length_min) })
     }
 
     /// Lists those that begin in a time, and are long enough before it ends.
     fn within(&self, calm: &Range<u64>) -> Vec<Range<u64>> {
         let mut outages = Vec::new();
-        for gap in gaps::overlapping(&self.gaps, calm.start, calm.end) {
-            let length = gap.within(calm.start, calm.end, &self.pauses).length();
-            if gap.from >= calm.start && length > self.length_min {
+        for gap in self.gaps.overlapping(calm) {
+            let length = self.timeline.part(self.selection, gap, calm).length();
+            // The wait for the first success belongs to the start of the cluster.
+            if gap.before.is_some() && gap.from >= calm.start && length > self.length_min {
                 let end = if gap.after.is_some() { gap.to } else { NEVER };
                 outages.push(gap.from..end);
             }
         }
         outages
     }
+}
+
+/// Returns the median time between two successes.
+fn usual_pause(timeline: &Timeline<'_>, selection: Selection<'_>) -> Option<u64> {
+    let served = timeline.waits(selection).filter(|(operation, _)| timeline.is_success(operation));
+    let mut successes = Vec::from_iter(served.map(|(_, time)| time.end));
+    successes.sort_unstable();
+    let mut pauses = Vec::from_iter(successes.windows(2).map(|pair| pair[1] - pair[0]));
+    pauses.sort_unstable();
+    pauses.get(pauses.len() / 2).copied()
 }
 
 /// Lists the series of elections within a time.
@@ -120,16 +117,4 @@ fn elections(leaders: &Leaders<'_>, calm: &Range<u64>) -> Vec<Range<u64>> {
         spans.push(first - 1..last);
     }
     spans
-}
-
-/// Joins the times that overlap, given in the order of their starts.
-fn joined(spans: Vec<Range<u64>>) -> Vec<Range<u64>> {
-    let mut joined: Vec<Range<u64>> = Vec::new();
-    for span in spans {
-        match joined.last_mut() {
-            Some(last) if span.start <= last.end => last.end = last.end.max(span.end),
-            _ => joined.push(span),
-        }
-    }
-    joined
 }

@@ -20,6 +20,7 @@ use checker_base::text::{counted, describe_operation, describe_process, name, pr
 use checker_base::verdict::FaultReport;
 use checker_timeline::conditions::{Conditions, Period, periods_of_faults};
 use checker_timeline::faults::by_fault;
+use checker_timeline::outages::{Gaps, Selection, Timeline};
 use checker_timeline::roles::{Role, Roles};
 use checker_timeline::suite::Execution;
 use serde::Deserialize;
@@ -43,6 +44,8 @@ pub struct Explainer<'a> {
     injections: BTreeMap<Option<&'a str>, &'a Event>,
     incidents: &'a [Incident],
     operations: Operations<'a>,
+    /// The times in which nothing at all was served.
+    gaps: Gaps,
     periods: Vec<Period>,
     roles: Roles<'a>,
     node_lines: NodeLines,
@@ -73,6 +76,7 @@ impl<'a> Explainer<'a> {
             injections: by_fault(history, Stage::Plan),
             incidents,
             operations: Operations::of(history),
+            gaps: Timeline::of(history).gaps(Selection::All, MOMENT),
             periods: periods_of_faults(history),
             roles: Roles::of(history),
             node_lines: NodeLines::read(directory),
@@ -90,7 +94,7 @@ impl<'a> Explainer<'a> {
     pub fn explain(&self, time: Range<u64>) -> Explained<'a> {
         let failing = self.operations.unserved(&time);
         let beginning = self.operations.beginning(&failing, &time, self.incidents);
-        let began = beginning.as_ref().map_or(time.start, |it| it.time);
+        let began = beginning.as_ref().map_or_else(|| self.hung_since(&time), |it| it.time);
         let conditions = self.conditions_at(time.start.midpoint(time.end));
         let is_healthy = |node: &str| conditions.is_none_or(|it| it.is_healthy_node(node));
 
@@ -130,6 +134,11 @@ impl<'a> Explainer<'a> {
     /// Returns the last incident that had begun at a time.
     pub fn incident_at(&self, time: u64) -> Option<&'a Incident> {
         self.incidents[..self.incidents.partition_point(|it| it.began <= time)].last()
+    }
+
+    /// Returns the beginning of an outage without a failure, in which clients only waited.
+    fn hung_since(&self, time: &Range<u64>) -> u64 {
+        self.gaps.overlapping(time).first().map_or(time.start, |gap| gap.from.min(time.start))
     }
 
     fn conditions_at(&self, time: u64) -> Option<&Conditions> {

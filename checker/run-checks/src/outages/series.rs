@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker_base::history::{History, NEVER, ValueId, View};
-use checker_base::sort::SharedSort;
+use checker_timeline::pauses::united;
 use checker_timeline::responses::is_served;
 
 use super::messages::Parts;
@@ -185,17 +185,7 @@ impl<'a> Operations<'a> {
         for kind in &kinds {
             times.extend(self.groups[kind].series().filter(|it| it.end - it.start >= MOMENT));
         }
-        times.shared_sort_by_key(|time| time.start);
-
-        let mut united: Vec<Range<u64>> = Vec::new();
-        for time in times {
-            let end = time.end.saturating_add(MOMENT);
-            match united.last_mut() {
-                Some(last) if time.start <= last.end => last.end = last.end.max(end),
-                _ => united.push(time.start..end),
-            }
-        }
-        united
+        united(times.into_iter().map(|time| time.start..time.end.saturating_add(MOMENT)))
     }
 }
 

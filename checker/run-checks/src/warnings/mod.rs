@@ -2,6 +2,7 @@
 
 mod clients;
 mod faults;
+mod outages;
 mod replicas;
 
 use checker_base::history::History;
@@ -9,12 +10,14 @@ use checker_base::report::{Warning, WarningKind as Kind};
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
+use checker_timeline::outages::Timeline;
 use checker_timeline::responses::is_served;
 use checker_timeline::suite::Outline;
 
 use super::commands::{Suite, warnings as suite};
 use super::degradation::Degradation;
 use super::incidents::Incident;
+use super::progress::ProgressLimit;
 
 /// A reason for a warning.
 struct Row {
@@ -30,9 +33,15 @@ enum Find {
     /// For a run of generated operations, of which some were served. Without any, the verdict
     /// names the cause, such as a wrong password.
     WithClients(fn(&Run<'_>) -> Option<String>),
+    /// Like `Always`, for what a slow host may explain. The function leaves that out.
+    Outage(FindOutage),
+    /// The same for `WithClients`.
+    OutageOfClients(FindOutage),
     /// For a run of test commands. These may run for minutes, and do not say what they write.
     WithSuite(fn(&Suite<'_>) -> Option<String>),
 }
+
+type FindOutage = fn(&Run<'_>, &Host) -> Vec<String>;
 
 /// All warnings, in the order of a report.
 const WARNINGS: &[Row] = &[
@@ -53,29 +62,29 @@ const WARNINGS: &[Row] = &[
     },
     Row {
         kind: Kind::Degraded,
-        find: Find::Always(clients::degraded),
+        find: Find::Outage(outages::degraded),
         advice: "look for the cause with `faultline logs`, or raise `recovers_within` if the \
                  system may take longer",
     },
     Row {
         kind: Kind::StuckReplica,
-        find: Find::Always(replicas::stuck),
+        find: Find::Outage(replicas::stuck),
         advice: "the cluster has lost a copy, so look for the cause with `faultline logs`",
     },
     Row {
         kind: Kind::WriteOutage,
-        find: Find::WithClients(clients::outage_without_limit),
+        find: Find::OutageOfClients(outages::without_limit),
         advice: "set a limit, such as `expect: { progress: { within: 10s, of: writes } }`",
     },
     Row {
         kind: Kind::WriteOutage,
-        find: Find::WithClients(clients::outage_that_progress_missed),
-        advice: "add clients or lower their `timeout`, because `progress` needs writes to every \
-                 node",
+        find: Find::OutageOfClients(outages::that_progress_missed),
+        advice: "add clients or lower their `timeout`, because `progress` needs them to keep trying \
+                 each node that may lead",
     },
     Row {
         kind: Kind::WriteOutage,
-        find: Find::WithClients(clients::limit_during_held_writes),
+        find: Find::WithClients(outages::limit_during_held_writes),
         advice: "raise that limit to the time in which the nodes converge",
     },
     Row {
@@ -135,7 +144,7 @@ const WARNINGS: &[Row] = &[
 struct Run<'a> {
     history: &'a History,
     demands: &'a Demands,
-    host: &'a Host,
+    timeline: Timeline<'a>,
     degradation: Degradation<'a>,
     incidents: &'a [Incident],
     periods: Vec<Period>,
@@ -145,8 +154,11 @@ struct Run<'a> {
 /// The limits that a workload sets on outages, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OutageLimits {
-    /// The longest outage that needs no warning.
+    /// The longest write outage that the workload allows.
     pub tolerated: Option<u64>,
+    pub progress: Option<ProgressLimit>,
+    /// Whether a check has reported an outage already.
+    pub is_reported: bool,
     /// The shortest limit within which writes must return.
     pub of_writes: Option<u64>,
 }
@@ -159,24 +171,47 @@ pub fn warnings(
 ) -> Vec<Warning> {
     let Degradation { history, demands, host, .. } = degradation;
     let periods = periods(history);
-    let run = Run { history, demands, host, degradation, incidents, periods, limits };
+    let timeline = Timeline::of(history);
+    let run = Run { history, demands, timeline, degradation, incidents, periods, limits };
     let has_commands = Outline::of(history).is_some();
     let suite = if has_commands { Suite::read(history).ok() } else { None };
     let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));
 
     let mut warnings = Vec::new();
-    for Row { kind, find, advice } in WARNINGS {
-        let messages = match (find, &suite) {
+    for row in WARNINGS {
+        let messages = match (&row.find, &suite) {
             (Find::Always(find), _) => find(&run),
             (Find::WithClients(find), _) if has_served_clients => Vec::from_iter(find(&run)),
             (Find::WithSuite(find), Some(suite)) => Vec::from_iter(find(suite)),
+            (Find::OutageOfClients(_), _) if !has_served_clients => continue,
+            (Find::Outage(find) | Find::OutageOfClients(find), _) => {
+                warnings.extend(row.of_outages(*find, &run, host));
+                continue;
+            }
             _ => continue,
         };
-        for message in messages {
-            warnings.push(Warning { kind: *kind, message, advice: (*advice).into() });
-        }
+        warnings.extend(messages.into_iter().map(|message| row.warning(message)));
     }
     warnings
+}
+
+impl Row {
+    fn warning(&self, message: String) -> Warning {
+        Warning::new(self.kind, message, self.advice)
+    }
+
+    /// A slow host removes no warning. It only marks those that it may explain.
+    fn of_outages(&self, find: FindOutage, run: &Run<'_>, host: &Host) -> Vec<Warning> {
+        let on_idle_host = find(run, &Host::default());
+        if on_idle_host.is_empty() {
+            return Vec::new();
+        }
+        let unexplained = find(run, host);
+        if unexplained.is_empty() {
+            return on_idle_host.into_iter().map(|it| self.warning(it).on_slow_host()).collect();
+        }
+        unexplained.into_iter().map(|message| self.warning(message)).collect()
+    }
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use checker_base::history::History;
 use checker_base::text::name;
+use checker_timeline::host::Host;
 
 use super::Run;
 use crate::state_digests::{APPLIED_INDEX, SAMPLE, whole_number};
@@ -22,7 +23,7 @@ struct Position<'a> {
 }
 
 /// Names each healthy replica that was behind another one, and did not move, for the whole limit.
-pub(super) fn stuck(run: &Run<'_>) -> Vec<String> {
+pub(super) fn stuck(run: &Run<'_>, host: &Host) -> Vec<String> {
     let mut by_node = BTreeMap::<&String, Vec<Position<'_>>>::new();
     for position in positions(run.history) {
         by_node.entry(position.node).or_default().push(position);
@@ -30,7 +31,8 @@ pub(super) fn stuck(run: &Run<'_>) -> Vec<String> {
 
     let first_standstill = |positions: &Vec<Position<'_>>| {
         let mut standstills = positions.chunk_by(|a, b| a.index == b.index);
-        standstills.find_map(|same| by_node.values().find_map(|other| describe(run, same, other)))
+        standstills
+            .find_map(|same| by_node.values().find_map(|other| describe(run, host, same, other)))
     };
     by_node.values().filter_map(first_standstill).collect()
 }
@@ -45,12 +47,17 @@ fn positions(history: &History) -> impl Iterator<Item = Position<'_>> {
 }
 
 /// Describes reports of one index by one node, if those of an `other` node show that it is stuck.
-fn describe(run: &Run<'_>, same: &[Position<'_>], other: &[Position<'_>]) -> Option<String> {
+fn describe(
+    run: &Run<'_>,
+    host: &Host,
+    same: &[Position<'_>],
+    other: &[Position<'_>],
+) -> Option<String> {
     let first = same.first()?;
     let last = same.last()?;
     let is_too_long = |time: &Range<u64>| {
         Duration::from_nanos(time.end.saturating_sub(time.start)) >= run.degradation.limit
-            && run.host.mostly_slow(time.start, time.end).is_none()
+            && host.mostly_slow(time.start, time.end).is_none()
     };
     if !is_too_long(&(first.time..last.time)) {
         return None;

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::shortfall::Shortfall;
-use super::{MEMORY, RATE_PERIOD, SECOND, SUCCESSES_MIN, Throughput};
-use crate::host::Host;
-use crate::pauses::united;
+use super::{MEMORY, SECOND, SUCCESSES_MIN, Scope, Throughput};
 
 /// A system must serve as before for so long at least.
 const PROOF_MIN: u64 = SECOND;
@@ -17,6 +15,9 @@ const RATE_MIN: f64 = 5.0;
 #[derive(Clone, Debug, Default)]
 pub struct Calm {
     pub time: Range<u64>,
+    pub(super) scope: Scope,
+    /// When the limit for recovery begins.
+    pub(super) limit_from: u64,
     /// The baseline at its start, by kind of operation. Without any, nothing was compared.
     pub baseline: BTreeMap<String, Level>,
     pub shortfalls: Vec<Shortfall>,
@@ -25,7 +26,7 @@ pub struct Calm {
     pub continues_recovery: bool,
     /// The successes per second that it was last compared with.
     pub(super) baseline_rate: f64,
-    /// Whether something that never failed before has just failed, too seldom for a shortfall.
+    /// Whether a group has just done badly, but with too few operations for a shortfall.
     pub has_suspect: bool,
     /// The times with any shortfall, in order and without overlaps.
     below: Vec<Range<u64>>,
@@ -48,32 +49,17 @@ pub struct Level {
     pub latency: u64,
 }
 
-/// How much of the time a system may be below its baseline once the limit has passed. A single
-/// election is normal, so one bad moment is not enough.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Severity {
-    /// Any shortfall, for a third of the time: the warning `degraded`.
-    Warning,
-    /// A lower rate, for two thirds of the time: a violation of `recovers_to`.
-    Violation,
-}
-
-/// A system that was not back in time.
-#[derive(Clone, Debug)]
-pub struct Miss {
-    /// When its calm time began.
-    pub healed: u64,
-    /// From the start of its first shortfall to the end of its last.
-    pub time: Range<u64>,
-    /// For how long it was below its baseline in all.
-    pub below: u64,
-    pub shortfall: Shortfall,
-}
-
 impl Calm {
-    pub(super) fn new(from: u64, baseline: BTreeMap<String, Level>) -> Self {
+    pub(super) fn new(scope: Scope, from: u64, baseline: BTreeMap<String, Level>) -> Self {
         let baseline_rate = baseline.values().map(|level| level.rate).sum();
-        Self { time: from..from, baseline, baseline_rate, ..Self::default() }
+        Self {
+            time: from..from,
+            scope,
+            limit_from: from,
+            baseline,
+            baseline_rate,
+            ..Self::default()
+        }
     }
 
     pub fn has_baseline(&self) -> bool {
@@ -136,11 +122,6 @@ impl Calm {
         self.below.iter().map(overlap).sum()
     }
 
-    /// Whether a shortfall of the rate lasts until its end.
-    pub fn ends_at_low_rate(&self) -> bool {
-        self.current_shortfalls().any(|shortfall| shortfall.measure.lowers_rate())
-    }
-
     /// Describes the rate of all operations at its end.
     pub fn throughput(&self) -> Throughput {
         if !self.has_baseline() {
@@ -152,56 +133,6 @@ impl Calm {
         let shortfall = self.current_shortfalls().next().is_some();
         let reached = Throughput::Reached { baseline: self.baseline_rate, shortfall };
         self.current_shortfalls().find_map(Shortfall::line).unwrap_or(reached)
-    }
-
-    /// Describes the last shortfalls, for a run whose clients stopped during them.
-    pub fn unfinished(&self, severity: Severity, host: &Host) -> Option<Miss> {
-        let last = self.below.last()?;
-        let mut shortfalls = self.counting(severity, host);
-        shortfalls.retain(|shortfall| last.end - shortfall.time.end < RATE_PERIOD);
-        self.describe(shortfalls)
-    }
-
-    /// Finds out whether the system was still below its baseline after `limit`, or fell below it
-    /// again. A slow host stretches the limit, to twice its length at most.
-    pub fn miss(&self, severity: Severity, limit: u64, host: &Host) -> Option<Miss> {
-        Self::miss_across_rests(std::slice::from_ref(self), severity, limit, host)
-    }
-
-    /// Does the same for the parts of a recovery, without the rests between them.
-    pub fn miss_across_rests(
-        parts: &[Self],
-        severity: Severity,
-        limit: u64,
-        host: &Host,
-    ) -> Option<Miss> {
-        let first = parts.first()?;
-        let mut shortfalls = Vec::new();
-        // These times count from the heal, and leave out the rests.
-        let mut below = Vec::new();
-        let mut before_part = 0;
-        let mut is_late = false;
-
-        for part in parts {
-            let counting = part.counting(severity, host);
-            let since_heal = |time: u64| before_part + time.saturating_sub(part.time.start);
-            for time in united(counting.iter().map(|shortfall| shortfall.time.clone())) {
-                let elapsed = since_heal(time.end);
-                below.push(since_heal(time.start)..elapsed);
-
-                let slow = host.slow(first.time.start, time.end);
-                let stretched = limit.saturating_add(slow.min(limit));
-                let period = limit.max(MEMORY).min(elapsed);
-                let allowed = match severity {
-                    Severity::Warning => period / 3,
-                    Severity::Violation => period / 3 * 2,
-                };
-                is_late = is_late || elapsed > stretched && covered(&below, period) > allowed;
-            }
-            before_part = since_heal(part.time.end);
-            shortfalls.extend(counting);
-        }
-        if is_late { first.describe(shortfalls) } else { None }
     }
 
     /// Adds a window that has been compared. A shortfall that lasts until its end began at
@@ -233,24 +164,6 @@ impl Calm {
         self.has_good_window = false;
     }
 
-    fn counting(&self, severity: Severity, host: &Host) -> Vec<&Shortfall> {
-        let counts = |shortfall: &&Shortfall| {
-            let is_of_severity = severity == Severity::Warning || shortfall.measure.lowers_rate();
-            is_of_severity && !shortfall.is_explained_by(host)
-        };
-        self.shortfalls.iter().filter(counts).collect()
-    }
-
-    fn describe(&self, shortfalls: Vec<&Shortfall>) -> Option<Miss> {
-        let below = united(shortfalls.iter().map(|shortfall| shortfall.time.clone()));
-        Some(Miss {
-            healed: self.time.start,
-            time: below.first()?.start..below.last()?.end,
-            below: covered(&below, u64::MAX),
-            shortfall: Shortfall::clearest(shortfalls)?,
-        })
-    }
-
     fn current_shortfalls(&self) -> impl Iterator<Item = &Shortfall> {
         self.shortfalls.iter().filter(|shortfall| shortfall.time.end == self.time.end)
     }
@@ -271,7 +184,7 @@ impl Calm {
 }
 
 /// Returns how much some times cover of the `period` that ends with the last of them.
-fn covered(times: &[Range<u64>], period: u64) -> u64 {
+pub(super) fn covered(times: &[Range<u64>], period: u64) -> u64 {
     let from = times.last().map_or(0, |last| last.end.saturating_sub(period));
     let within = times.iter().rev().take_while(|time| time.end > from);
     within.map(|time| time.end - time.start.max(from)).sum()

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use checker_base::history::Cause;
 
+use super::EXTRA_WAIT;
 use super::situation::Role;
 use super::tally::{Group, Tally, Window};
 
@@ -35,6 +36,16 @@ pub(super) struct Clients {
     counting: Option<Counting>,
     /// By kind: how followers have treated operations while the baseline was measured.
     followers: BTreeMap<Arc<str>, Tally>,
+    kinds: BTreeMap<Arc<str>, LastEndings>,
+}
+
+/// How the latest operations of a kind have ended.
+#[derive(Debug, Default)]
+struct LastEndings {
+    /// When the latest one began that was served.
+    served_from: Option<u64>,
+    /// When the latest one failed that a node should have served.
+    failed_at: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -47,6 +58,7 @@ struct Open {
 struct Target {
     kind: Arc<str>,
     key: Option<Arc<str>>,
+    node: Option<Arc<str>>,
     role: Role,
 }
 
@@ -60,12 +72,28 @@ struct Counting {
 
 impl Clients {
     pub(super) fn begin(&mut self, time: u64, request: Request<'_>, role: Role) {
-        let target = Target { kind: request.kind.into(), key: request.key.map(Into::into), role };
+        let Request { kind, key, node, .. } = request;
+        let target = Target {
+            kind: kind.into(),
+            key: key.map(Into::into),
+            node: node.map(Into::into),
+            role,
+        };
         self.open.insert(request.id, Open { target, began: time });
     }
 
     pub(super) fn end(&mut self, time: u64, id: u64, ending: Ending) {
         let Some(Open { target, began }) = self.open.remove(&id) else { return };
+        let last = self.kinds.entry(target.kind.clone()).or_default();
+        match ending {
+            Ending::Ok | Ending::Fail(Cause::State) => {
+                last.served_from = last.served_from.max(Some(began));
+            }
+            Ending::Fail(Cause::Planned) | Ending::Info(Cause::Planned) => {}
+            _ if target.role == Role::Server => last.failed_at = Some(time),
+            _ => {}
+        }
+
         let Some(counting) = &mut self.counting else { return };
         let is_transaction = matches!(&*target.kind, "txn" | "transfer");
         let tally = counting.tallies.entry(target).or_default();
@@ -87,6 +115,17 @@ impl Clients {
                 tally.timeouts += u64::from(cause == Cause::Timeout);
             }
         }
+    }
+
+    /// See [`super::Tracker::lacks_kind`]. A single failure is forgotten before a wait can end.
+    pub(super) fn lacks_kind(&self, now: u64) -> bool {
+        let Some(Counting { calm_from, .. }) = self.counting else { return false };
+        self.kinds.iter().any(|(kind, last)| {
+            let has_stopped = last.served_from.is_some_and(|began| began < calm_from);
+            let has_failed = last.failed_at >= Some(calm_from.max(now.saturating_sub(EXTRA_WAIT)));
+            let is_open = |open: &Open| open.target.kind == *kind && open.began >= calm_from;
+            has_stopped && (has_failed || self.open.values().any(is_open))
+        })
     }
 
     pub(super) fn start_counting(&mut self, time: u64) {
@@ -122,9 +161,14 @@ impl Clients {
         let mut tallies = BTreeMap::<Group, Tally>::new();
         for (target, tally) in counted {
             let Some(tally) = self.without_redirects(&target, tally) else { continue };
-            let Target { kind, key, .. } = target;
+            let Target { kind, key, node, .. } = target;
             *tallies.entry(Group::All).or_default() += tally;
             *tallies.entry(Group::Kind(kind.clone())).or_default() += tally;
+            if let Some(node) = node {
+                for kind in [None, Some(kind.clone())] {
+                    *tallies.entry(Group::Node { kind, node: node.clone() }).or_default() += tally;
+                }
+            }
             if let Some(key) = key {
                 *tallies.entry(Group::Key { kind, key }).or_default() += tally;
             }

@@ -11,11 +11,12 @@ use super::calm::{Calm, Level};
 use super::margins::{Baseline, Impression, Measure};
 use super::shortfall::Shortfall;
 use super::tally::{Group, Tally, Window, Windows};
-use super::{MEMORY, RATE_PERIOD};
+use super::{MEMORY, RATE_PERIOD, Scope};
 
 /// The calm time that goes on.
 #[derive(Debug)]
 pub(super) struct Comparison {
+    scope: Scope,
     pub(super) calm: Calm,
     /// The windows since the last shortfall. They join the baseline once the system is back.
     pub(super) candidates: Windows,
@@ -26,19 +27,22 @@ pub(super) struct Comparison {
     has_served: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Series {
     from: u64,
     to: u64,
     tally: Tally,
+    /// The length of its windows in which anything succeeded.
+    serving_time: u64,
     /// Its place among the shortfalls of the calm time, once it is one.
     shortfall: Option<usize>,
 }
 
 impl Comparison {
-    pub(super) fn new(from: u64, baseline: Option<&Baseline>) -> Self {
+    pub(super) fn new(scope: Scope, from: u64, baseline: Option<&Baseline>) -> Self {
         Self {
-            calm: Calm::new(from, baseline.map(levels).unwrap_or_default()),
+            scope,
+            calm: Calm::new(scope, from, baseline.map(levels).unwrap_or_default()),
             candidates: Windows::default(),
             latest: Windows::default(),
             series: BTreeMap::new(),
@@ -64,13 +68,21 @@ impl Comparison {
         let mut shortfall_starts = Vec::new();
 
         for group in window.tallies.keys() {
-            // While nothing at all is served, a window says nothing about single keys.
-            if successes == 0 && matches!(group, Group::Key { .. }) {
+            // While nothing at all is served, a window says nothing about single keys or nodes.
+            if successes == 0 && matches!(group, Group::Key { .. } | Group::Node { .. }) {
                 continue;
             }
             for measure in Measure::ALL {
+                if !self.is_in_scope(measure, group) {
+                    continue;
+                }
                 match baseline.impression(measure, group, &window, &self.latest) {
                     Impression::NotShown => {}
+                    Impression::Undecided => {
+                        if let Some(series) = self.series.get_mut(&(measure, group.clone())) {
+                            series.tally += window.tally(group);
+                        }
+                    }
                     Impression::AsBefore => {
                         self.series.remove(&(measure, group.clone()));
                     }
@@ -87,12 +99,20 @@ impl Comparison {
         self.calm.add_window(window.to, successes, all_look_worse, below_from);
         // The clients may never use a key again.
         self.series.retain(|_, series| window.to - series.to < MEMORY);
-        self.calm.has_suspect = self.has_suspect(window.to, baseline);
+        self.calm.has_suspect =
+            self.has_suspect(window.to, baseline) || baseline.has_silent_node(&window);
 
         if below_from.is_some() {
             self.candidates = Windows::default();
         } else {
             self.candidates.push(window);
+        }
+    }
+
+    fn is_in_scope(&self, measure: Measure, group: &Group) -> bool {
+        match self.scope {
+            Scope::Incident => true,
+            Scope::Run => measure.lowers_rate() && !matches!(group, Group::Node { .. }),
         }
     }
 
@@ -104,16 +124,19 @@ impl Comparison {
         window: &Window,
         baseline: &Baseline,
     ) -> Option<u64> {
-        let new =
-            Series { from: window.from, to: window.to, tally: Tally::default(), shortfall: None };
+        let new = Series { from: window.from, ..Series::default() };
         let series = self.series.entry((measure, group.clone())).or_insert(new);
         series.to = window.to;
         series.tally += window.tally(group);
+        if window.tally(&Group::All).served > 0 {
+            series.serving_time += window.length();
+        }
 
         if let Some(place) = series.shortfall {
             let shortfall = &mut self.calm.shortfalls[place];
             shortfall.time.end = window.to;
             shortfall.during = series.tally;
+            shortfall.serving_time = series.serving_time;
             return Some(series.from);
         }
 
@@ -127,16 +150,20 @@ impl Comparison {
             group: group.clone(),
             during: series.tally,
             before: baseline.tally(measure, group),
-            fraction: baseline.fraction,
+            serving_time: series.serving_time,
+            fraction: baseline.fraction_of(group),
         });
         Some(series.from)
     }
 
-    /// Whether a group that always succeeded has only failed lately. More operations will decide.
+    /// Whether a group that always succeeded has only failed lately, or a node has been slow. More
+    /// operations will decide.
     fn has_suspect(&self, now: u64, baseline: &Baseline) -> bool {
-        self.series.iter().any(|((measure, group), series)| {
-            let has_just_failed = series.tally.served == 0 && now - series.to < RATE_PERIOD;
-            *measure == Measure::Errors && has_just_failed && baseline.is_flawless(group)
+        let mut recent = self.series.iter().filter(|(_, series)| now - series.to < RATE_PERIOD);
+        recent.any(|((measure, group), series)| match measure {
+            Measure::Errors => series.tally.served == 0 && baseline.is_flawless(group),
+            Measure::Latency => matches!(group, Group::Node { .. }),
+            Measure::Rate | Measure::Successes => false,
         })
     }
 }

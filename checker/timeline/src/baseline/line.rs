@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::suite::read;
 
-/// The value of the line. It is about the rate of all operations, in successes per second.
+/// The value of the line. It is about the rate of all operations, in successes per second. The
+/// baseline is that of the last incident, or with `recovers_to` that of the whole run.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum Throughput {
@@ -50,6 +51,17 @@ impl Throughput {
     /// Reads that of a run, with its time. A run without faults, or without service, has none.
     pub fn of(history: &History) -> Option<(u64, Self)> {
         read(history, Self::F).ok()?.pop()
+    }
+
+    /// Combines the result of the whole run with that of its last incident.
+    pub fn with_shortfall_of(self, incident: Self) -> Self {
+        match (self, incident) {
+            (Self::Reached { baseline, .. }, Self::Below { .. })
+            | (Self::Reached { baseline, .. }, Self::Reached { shortfall: true, .. }) => {
+                Self::Reached { baseline, shortfall: true }
+            }
+            _ => self,
+        }
     }
 }
 

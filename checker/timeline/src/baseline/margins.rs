@@ -2,6 +2,7 @@
 //! behind these margins.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::tally::{Group, Tally, Window, Windows};
 use super::{MEMORY, RATE_PERIOD, SECOND, SUCCESSES_MIN};
@@ -35,6 +36,9 @@ pub(super) enum Impression {
     AsBefore,
     /// It is beyond the margin.
     Worse,
+    /// The window looks well, but the time before it does not. The next windows will show whether
+    /// that was a recovery or a burst.
+    Undecided,
     /// The window does not show this measure of it.
     NotShown,
 }
@@ -56,7 +60,7 @@ pub(super) struct Baseline {
 impl Measure {
     pub(super) const ALL: [Self; 4] = [Self::Rate, Self::Successes, Self::Errors, Self::Latency];
 
-    /// Whether `recovers_to` is about it.
+    /// Whether it is about the number of successes.
     pub fn lowers_rate(self) -> bool {
         matches!(self, Self::Rate | Self::Successes)
     }
@@ -83,11 +87,23 @@ impl Baseline {
 
     /// Returns what a group is compared with.
     pub(super) fn tally(&self, measure: Measure, group: &Group) -> Tally {
+        if let Group::Node { kind, .. } = group {
+            return self.worst_node(measure, kind).unwrap_or_default();
+        }
         let recent = self.recent.tally(group);
         match measure {
             Measure::Rate => recent,
             Measure::Latency if recent.served >= LATENCIES_MIN => recent,
             Measure::Latency | Measure::Successes | Measure::Errors => self.before.tally(group),
+        }
+    }
+
+    /// Returns the fraction of a group's rate that is enough. The rate of one node depends on its
+    /// role, so it gets the margin of the latency.
+    pub(super) fn fraction_of(&self, group: &Group) -> f64 {
+        match group {
+            Group::Node { .. } => self.fraction.min(1.0 / LATENCY_FACTOR as f64),
+            Group::All | Group::Kind(_) | Group::Key { .. } => self.fraction,
         }
     }
 
@@ -100,12 +116,19 @@ impl Baseline {
         latest: &Windows,
     ) -> Impression {
         let now = window.tally(group);
-        let is_shown = match measure {
+        let is_shown = match (measure, group) {
             // The clients choose the keys, so only errors lower the rate of a single one.
-            Measure::Rate => !matches!(group, Group::Key { .. }),
+            (Measure::Rate, Group::Key { .. }) => false,
+            // A node that hangs gets few requests, of any kind.
+            (Measure::Rate, Group::Node { kind, .. }) => kind.is_none(),
+            (Measure::Rate, _) => true,
             // The latency of all operations depends on their mix.
-            Measure::Latency => *group != Group::All && now.served > 0,
-            Measure::Successes | Measure::Errors => now.ended() > 0,
+            (Measure::Latency, Group::All | Group::Node { kind: None, .. }) => false,
+            (Measure::Latency, _) => now.served > 0,
+            // A node that only refuses may be a follower. If it is not, its kind has many errors.
+            (Measure::Errors, Group::Node { kind, .. }) => kind.is_some() && now.served > 0,
+            (Measure::Successes, Group::Node { .. }) => false,
+            (Measure::Successes | Measure::Errors, _) => now.ended() > 0,
         };
         if !is_shown {
             return Impression::NotShown;
@@ -115,12 +138,12 @@ impl Baseline {
         let before = || self.tally(measure, group);
         let has_failures = now.served < now.ended();
         let is_worse = match measure {
-            Measure::Rate => self.is_slow(group, window, latest),
+            Measure::Rate => return self.impression_of_rate(group, window, latest),
             Measure::Latency => {
                 now.latency() > LATENCY_HARMLESS && has_high_latency(&now, &before())
             }
             Measure::Successes => has_failures && self.has_few_successes(&now, &before()),
-            Measure::Errors => has_failures && has_many_errors(now.errors, &now, &before()),
+            Measure::Errors => has_failures && has_many_errors(&now, &before()),
         };
         if is_worse { Impression::Worse } else { Impression::AsBefore }
     }
@@ -144,24 +167,52 @@ impl Baseline {
         }
     }
 
+    /// Whether one node has kept its clients waiting in a window in which others served. It takes
+    /// more windows to tell that from a burst.
+    pub(super) fn has_silent_node(&self, window: &Window) -> bool {
+        let mut nodes =
+            window.tallies.keys().filter(|it| matches!(it, Group::Node { kind: None, .. }));
+        window.tally(&Group::All).served > 0
+            && nodes.any(|node| self.has_low_rate(node, |group| window.tally(group)))
+    }
+
     /// Whether a group had enough operations, and no error.
     pub(super) fn is_flawless(&self, group: &Group) -> bool {
         let before = self.before.tally(group);
         before.errors == 0 && before.served >= SUCCESSES_MIN
     }
 
+    /// Nodes change their roles, so each is compared with the one that did worst before.
+    fn worst_node(&self, measure: Measure, kind: &Option<Arc<str>>) -> Option<Tally> {
+        match measure {
+            Measure::Rate => self.recent.by_node(kind).min_by_key(|it| it.served),
+            Measure::Latency => {
+                let all = self.before.by_node(kind).chain(self.recent.by_node(kind));
+                all.filter(|it| it.served >= LATENCIES_MIN).max_by_key(Tally::latency)
+            }
+            Measure::Successes | Measure::Errors => {
+                let errors = |it: &Tally| (fraction(it.ended() - it.served, it), it.ended());
+                let is_worse = |a: &Tally, b: &Tally| errors(a) > errors(b);
+                self.before.by_node(kind).reduce(|a, b| if is_worse(&b, &a) { b } else { a })
+            }
+        }
+    }
+
     fn has_few_successes(&self, now: &Tally, before: &Tally) -> bool {
         fraction(now.served, now) < self.fraction * fraction(before.served, before)
     }
 
-    /// Whether the rate is low both in a window, and over a time that spans the system's bursts.
-    fn is_slow(&self, group: &Group, window: &Window, latest: &Windows) -> bool {
-        if !self.has_low_rate(group, |group| window.tally(group)) {
-            return false;
-        }
+    /// A rate is worse if it is low both in a window, and over a time that spans any bursts.
+    fn impression_of_rate(&self, group: &Group, window: &Window, latest: &Windows) -> Impression {
         let longest_wait = self.recent.tally(&Group::All).slowest;
         let period = latest.last(longest_wait.saturating_mul(2).clamp(RATE_PERIOD, MEMORY));
-        self.has_low_rate(group, |group| period.tally(group))
+        if !self.has_low_rate(group, |group| period.tally(group)) {
+            Impression::AsBefore
+        } else if self.has_low_rate(group, |group| window.tally(group)) {
+            Impression::Worse
+        } else {
+            Impression::Undecided
+        }
     }
 
     fn has_low_rate(&self, group: &Group, tally: impl Fn(&Group) -> Tally) -> bool {
@@ -171,7 +222,8 @@ impl Baseline {
         if !keeps_clients_waiting {
             return false;
         }
-        let expected = |group: &Group| expected_successes(&tally(group), &self.recent.tally(group));
+        let expected =
+            |group: &Group| expected_successes(&tally(group), &self.tally(Measure::Rate, group));
         let expected = match group {
             // Kind by kind, because clients may have stopped to send the quick ones.
             Group::All => {
@@ -179,7 +231,7 @@ impl Baseline {
             }
             _ => expected(group),
         };
-        (now.served as f64) < self.fraction * expected
+        (now.served as f64) < self.fraction_of(group) * expected
     }
 }
 
@@ -191,8 +243,15 @@ fn expected_successes(now: &Tally, before: &Tally) -> f64 {
     before.served as f64 * by_time.min(by_demand)
 }
 
+/// Whether `now` has more errors than the margin allows. Once transactions have had conflicts,
+/// their share depends on timing, so aborts count only if there were none before.
+fn has_many_errors(now: &Tally, before: &Tally) -> bool {
+    let errors = if before.aborted == 0 { now.errors + now.aborted } else { now.errors };
+    is_beyond_margin(errors, now, before)
+}
+
 /// Whether so many of the operations of `now` are more errors than the margin allows.
-pub(super) fn has_many_errors(errors: u64, now: &Tally, before: &Tally) -> bool {
+pub(super) fn is_beyond_margin(errors: u64, now: &Tally, before: &Tally) -> bool {
     let allowed = ERRORS_FACTOR * fraction(before.errors, before) + ERRORS_EXTRA;
     before.ended() > 0 && fraction(errors, now) > allowed
 }

@@ -8,11 +8,11 @@
 //! 2. `tally` counts the operations of calm times, in windows of half a second.
 //! 3. `margins` says when some windows are worse than those of the *baseline*.
 //! 4. `comparison` turns worse windows into shortfalls, if chance cannot explain them.
-//! 5. `calm` concludes from the shortfalls whether the system is back, and whether that was late.
+//! 5. `calm` concludes from the shortfalls whether the system is back, and `miss` whether in time.
 //! 6. `tracker` drives these, and moves the baseline on while the system is well.
 //!
 //! The harness feeds a [`Tracker`] while it records. The checker feeds one from the history, with
-//! [`calms`].
+//! [`calms`]. With `recovers_to`, a second tracker has the whole run as its [`Scope`].
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -21,6 +21,7 @@ mod clients;
 mod comparison;
 mod line;
 mod margins;
+mod miss;
 mod replay;
 mod shortfall;
 mod situation;
@@ -29,16 +30,19 @@ mod tally;
 mod tests;
 mod tracker;
 
-pub use self::calm::{Calm, Level, Miss, Severity};
+pub use self::calm::{Calm, Level};
 pub use self::clients::{Ending, Request};
 pub use self::line::{Counted, Throughput};
 pub use self::margins::Measure;
-pub use self::replay::calms;
+pub use self::miss::Miss;
+pub use self::replay::{calms, calms_in};
 pub use self::shortfall::Shortfall;
-pub use self::tracker::Tracker;
+pub use self::tracker::{Scope, Tracker};
 
 /// Times in this module are nanoseconds since the run began.
 const SECOND: u64 = 1_000_000_000;
+/// The length of a window.
+const WINDOW: u64 = SECOND / 2;
 /// Fewer successes show nothing, neither before a fault nor after it.
 const SUCCESSES_MIN: u64 = 10;
 /// The time over which a rate is measured. A system may respond in bursts.

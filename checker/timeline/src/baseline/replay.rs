@@ -5,19 +5,24 @@ use std::collections::BinaryHeap;
 
 use checker_base::history::{Cause, History, NEVER, Outcome, View};
 
-use super::{Calm, Ending, Request, Tracker};
+use super::{Calm, Ending, Request, Scope, Tracker};
 use crate::demands::Demands;
 use crate::suite::is_single_test;
 
-/// Returns the calm times of a run, in order. One without faults has nothing to compare.
+/// Returns the calm times of a run, in order, each compared with the time before its incident.
 pub fn calms(history: &History, demands: &Demands) -> Vec<Calm> {
+    calms_in(Scope::Incident, history, demands)
+}
+
+/// Returns the calm times of a run, in order. One without faults has nothing to compare.
+pub fn calms_in(scope: Scope, history: &History, demands: &Demands) -> Vec<Calm> {
     let has_faults = history.nemesis().iter().any(|line| line.stage.is_some());
     // A `test` is one operation that spans all its faults.
     if !has_faults || history.phase("drive").is_none() || is_single_test(history) {
         return Vec::new();
     }
 
-    let mut tracker = Tracker::new(demands);
+    let mut tracker = Tracker::new(scope, demands);
     let mut lines = history.nemesis().iter().peekable();
     let mut operations = history.views().zip(history.ends()).enumerate().peekable();
     // The open operations, by the event that ends them.

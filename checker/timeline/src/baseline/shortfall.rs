@@ -7,7 +7,7 @@ use std::ops::Range;
 use checker_base::quantiles::duration;
 use checker_base::text::printable;
 
-use super::margins::{Measure, allowed_latency, has_many_errors, surprise};
+use super::margins::{Measure, allowed_latency, is_beyond_margin, surprise};
 use super::tally::{Group, Tally};
 use super::{SECOND, Throughput};
 use crate::host::Host;
@@ -20,6 +20,8 @@ pub struct Shortfall {
     pub(super) group: Group,
     pub(super) during: Tally,
     pub(super) before: Tally,
+    /// For how much of `during` anything succeeded.
+    pub(super) serving_time: u64,
     /// The fraction of the rate that would have been enough.
     pub(super) fraction: f64,
 }
@@ -39,8 +41,14 @@ impl Shortfall {
         lasting.rev().max_by(|a, b| a.evidence().total_cmp(&b.evidence()))
     }
 
-    /// Whether the time that the host took from the run can explain it. An error response is
-    /// evidence on any host. A rate, a latency or a timeout is not.
+    /// Whether the system responded with errors while it served other operations. No slow host
+    /// explains that, or the time that it lasts.
+    pub(super) fn is_errors_beside_successes(&self) -> bool {
+        let is_about_errors = matches!(self.measure, Measure::Successes | Measure::Errors);
+        is_about_errors && !self.is_about_delays() && self.serving_time > self.during.length / 2
+    }
+
+    /// Whether it would be within its margin without the time that the host took from the run.
     pub fn is_explained_by(&self, host: &Host) -> bool {
         let Range { start, end } = self.time;
         let lost_fraction = host.slow(start, end) as f64 / (end - start).max(1) as f64;
@@ -56,12 +64,7 @@ impl Shortfall {
                 let excess = self.during.latency().saturating_sub(allowed_latency(&self.before));
                 excess as f64 <= lost_fraction * SECOND as f64
             }
-            Measure::Successes | Measure::Errors => {
-                let responses = self.during.errors - self.during.timeouts;
-                let is_about_timeouts = self.during.timeouts > self.during.aborted
-                    && !has_many_errors(responses, &self.during, &self.before);
-                is_about_timeouts && lost_fraction > 0.5
-            }
+            Measure::Successes | Measure::Errors => self.is_about_delays() && lost_fraction > 0.5,
         }
     }
 
@@ -78,9 +81,19 @@ impl Shortfall {
         })
     }
 
+    /// Whether its failures are timeouts, or conflicts of transactions, which delays cause too.
+    fn is_about_delays(&self) -> bool {
+        let Tally { errors, timeouts, aborted, served, .. } = self.during;
+        // Conflicts let at least one of their transactions commit.
+        let conflicts = if served > 0 { aborted } else { 0 };
+        let responses = errors - timeouts + aborted - conflicts;
+        timeouts + conflicts > 0 && !is_beyond_margin(responses, &self.during, &self.before)
+    }
+
     fn join(&mut self, later: &Self) {
         self.time.end = self.time.end.max(later.time.end);
         self.during += later.during;
+        self.serving_time += later.serving_time;
     }
 
     /// Failures say more than a rate, which they lower too. A rate says more than a latency.
@@ -103,6 +116,10 @@ impl fmt::Display for Shortfall {
             Group::All => write!(f, "operations: ")?,
             Group::Kind(kind) => write!(f, "{}: ", plural(kind))?,
             Group::Key { kind, key } => write!(f, "{} of {}: ", plural(kind), printable(key))?,
+            Group::Node { kind, node } => {
+                let what = kind.as_deref().map_or_else(|| "operations".into(), plural);
+                write!(f, "{what} at {}: ", printable(node))?
+            }
         }
         match self.measure {
             Measure::Rate => {

@@ -16,6 +16,8 @@ use crate::shard_leaders::ShardLeaders;
 pub(super) struct Situation {
     are_clients_at_work: bool,
     do_clients_rest: bool,
+    /// When the phase `heal` began.
+    pub(super) final_heal: Option<u64>,
     /// The ids of the active faults that will end, or whose injection is under way.
     temporary_faults: BTreeSet<String>,
     permanent_faults: BTreeSet<String>,
@@ -134,6 +136,9 @@ impl Situation {
     }
 
     fn note_phase(&mut self, line: &Event) -> Option<Change> {
+        if line.value["phase"] == "heal" {
+            self.final_heal = Some(line.time);
+        }
         let were_at_work = self.are_clients_at_work;
         self.are_clients_at_work = matches!(line.value["phase"].as_str(), Some("drive" | "heal"));
         if self.are_clients_at_work == were_at_work { None } else { Some(Change::Other) }

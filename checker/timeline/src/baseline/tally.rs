@@ -1,6 +1,6 @@
 //! Counts of operations over a time.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::iter::Sum;
 use std::ops::AddAssign;
 use std::sync::Arc;
@@ -12,7 +12,15 @@ use super::{MEMORY, SECOND};
 pub(super) enum Group {
     All,
     Kind(Arc<str>),
-    Key { kind: Arc<str>, key: Arc<str> },
+    Key {
+        kind: Arc<str>,
+        key: Arc<str>,
+    },
+    /// Without a kind, all operations at that node.
+    Node {
+        kind: Option<Arc<str>>,
+        node: Arc<str>,
+    },
 }
 
 /// What became of some operations.
@@ -22,7 +30,7 @@ pub(super) struct Tally {
     pub(super) length: u64,
     /// The successes, and the refusals that depend on the data, such as a `cas` mismatch.
     pub(super) served: u64,
-    /// The transactions that the system aborted. A conflict looks like any other reason for that.
+    /// The transactions that the system aborted, for a conflict or for any other reason.
     pub(super) aborted: u64,
     /// All others, including timeouts.
     pub(super) errors: u64,
@@ -132,6 +140,14 @@ impl Windows {
         self.0.iter().map(|window| window.tally(group)).sum()
     }
 
+    /// Returns the operations of a kind at each node.
+    pub(super) fn by_node(&self, kind: &Option<Arc<str>>) -> impl Iterator<Item = Tally> {
+        let is_of_kind =
+            |group: &&Group| matches!(group, Group::Node { kind: it, .. } if it == kind);
+        let groups = self.0.iter().flat_map(|window| window.tallies.keys()).filter(is_of_kind);
+        BTreeSet::from_iter(groups).into_iter().map(|group| self.tally(group))
+    }
+
     /// Lists the kinds of operations in them.
     pub(super) fn kinds(&self) -> Vec<&Arc<str>> {
         let mut kinds = Vec::new();
@@ -142,7 +158,7 @@ impl Windows {
                     Group::All => {}
                     Group::Kind(kind) if kinds.contains(&kind) => {}
                     Group::Kind(kind) => kinds.push(kind),
-                    Group::Key { .. } => break,
+                    Group::Key { .. } | Group::Node { .. } => break,
                 }
             }
         }

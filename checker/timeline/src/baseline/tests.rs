@@ -28,15 +28,28 @@ struct Scenario {
     kinds: [&'static str; 2],
     keys: u64,
     end: f64,
-    recovers_to: Option<f64>,
+    scope: Scope,
 }
 
 impl Scenario {
     fn new() -> Self {
         let lines = vec![(0.0, json!({ "f": "phase", "value": { "phase": "drive" } }))];
         let clients = vec!["n1"; 5];
-        Self { lines, clients, kinds: ["read", "write"], keys: 4, end: 25.0, recovers_to: None }
-            .fault(4.0, HEAL)
+        Self {
+            lines,
+            clients,
+            kinds: ["read", "write"],
+            keys: 4,
+            end: 25.0,
+            scope: Scope::Incident,
+        }
+        .fault(4.0, HEAL)
+    }
+
+    /// Compares as `recovers_to` does, with the final heal at a time.
+    fn of_run(self, heal: f64) -> Self {
+        let scenario = Self { scope: Scope::Run, ..self };
+        scenario.line(heal, json!({ "f": "phase", "value": { "phase": "heal" } }))
     }
 
     fn fault(mut self, from: f64, to: f64) -> Self {
@@ -56,8 +69,7 @@ impl Scenario {
 
     /// Returns the calm times, given the outcome and the milliseconds of each request.
     fn calms(self, server: impl Fn(&Asked) -> (Ending, u64)) -> Vec<Calm> {
-        let demands = Demands { recovers_to: self.recovers_to, ..Demands::default() };
-        let mut tracker = Tracker::new(&demands);
+        let mut tracker = Tracker::new(self.scope, &Demands::default());
         // For each client: how many requests it has sent, when it acts next, and its open request.
         let mut clients =
             Vec::from_iter((0..self.clients.len() as u64).map(|id| (0, 7 * id, None)));
@@ -89,7 +101,8 @@ impl Scenario {
 
     /// Returns what had not returned within ten seconds.
     fn missed(self, server: impl Fn(&Asked) -> (Ending, u64)) -> Option<String> {
-        let miss = |calm: &Calm| calm.miss(Severity::Warning, DEFAULT_LIMIT, &Host::default());
+        let miss =
+            |calm: &Calm| Miss::of(std::slice::from_ref(calm), DEFAULT_LIMIT, &Host::default());
         self.calms(server).iter().find_map(miss).map(|miss| miss.shortfall.to_string())
     }
 }
@@ -128,10 +141,9 @@ fn rests_neither_restart_the_limit_nor_count_towards_it() {
         }
         let is_bad = |it: &Asked| (HEAL..back).contains(&it.time) && !it.number.is_multiple_of(5);
         let calms = scenario.calms(|it| fails_if(is_bad(it)));
-        calms.chunk_by(|_, next| next.continues_recovery).any(|parts| {
-            Calm::miss_across_rests(parts, Severity::Violation, DEFAULT_LIMIT, &Host::default())
-                .is_some()
-        })
+        calms
+            .chunk_by(|_, next| next.continues_recovery)
+            .any(|parts| Miss::of(parts, DEFAULT_LIMIT, &Host::default()).is_some())
     };
     assert_eq!([is_missed(HEAL + 12.0), is_missed(HEAL + 21.0)], [false, true]);
 }
@@ -148,9 +160,7 @@ fn one_key_that_rejects_writes_is_named_even_if_it_is_rare() {
 #[test]
 fn more_errors_are_a_warning_and_only_a_lower_rate_is_a_violation() {
     let severities = |server: fn(&Asked) -> (Ending, u64)| {
-        let calm = Scenario::new().calms(server).remove(1);
-        [Severity::Warning, Severity::Violation]
-            .map(|severity| calm.miss(severity, DEFAULT_LIMIT, &Host::default()).is_some())
+        [Scenario::new(), Scenario::new().of_run(HEAL)].map(|it| it.missed(server).is_some())
     };
     assert_eq!(
         severities(|it| fails_if(it.time > HEAL && it.number.is_multiple_of(3))),
@@ -170,11 +180,30 @@ fn errors_that_the_baseline_had_too_and_conflicts_are_normal() {
     let mismatch =
         |it: &Asked| (if it.time > HEAL { Ending::Fail(Cause::State) } else { Ending::Ok }, 2);
     assert_eq!(Scenario::new().missed(mismatch), None);
-    let transactions = Scenario { kinds: ["txn", "txn"], ..Scenario::new() };
-    assert_eq!(
-        transactions.missed(|it| fails_if(it.time > HEAL && it.number.is_multiple_of(3))),
-        None
-    );
+}
+
+#[test]
+fn aborts_are_errors_only_if_no_transaction_had_aborted_before() {
+    let transactions = || Scenario { kinds: ["txn", "txn"], ..Scenario::new() };
+    let is_rejected = |it: &Asked| it.time > HEAL && it.number.is_multiple_of(3);
+    assert!(transactions().missed(|it| fails_if(is_rejected(it))).is_some());
+    let has_conflict = |it: &Asked| it.number.is_multiple_of(10);
+    assert_eq!(transactions().missed(|it| fails_if(is_rejected(it) || has_conflict(it))), None);
+}
+
+#[test]
+fn node_is_compared_with_the_worst_one_before() {
+    let five = || Scenario { clients: vec!["n1", "n2", "n3", "n4", "n5"], ..Scenario::new() };
+    let is_bad = |it: &Asked| it.time > HEAL && it.node == "n2";
+    let slow = five().missed(|it| slow_if(is_bad(it), 400)).unwrap();
+    assert!(slow.contains(" at n2: the typical latency was 400"), "{slow}");
+    let hanging = five().missed(|it| slow_if(is_bad(it), 60_000)).unwrap();
+    assert!(hanging.contains(" at n2: 0.0 succeeded per second"), "{hanging}");
+
+    // The nodes only exchange their roles.
+    let is_far = |it: &Asked| it.node == if it.time < HEAL { "n1" } else { "n2" };
+    assert_eq!(five().missed(|it| slow_if(is_far(it), 90)), None);
+    assert_eq!(five().missed(|it| fails_if(is_far(it) && it.number.is_multiple_of(3))), None);
 }
 
 #[test]
@@ -230,12 +259,19 @@ fn system_may_slow_down_as_it_grows_and_respond_in_bursts() {
 }
 
 #[test]
-fn gradual_decline_misses_an_explicit_fraction() {
+fn gradual_decline_shows_only_in_the_whole_run() {
     let declines =
         |it: &Asked| (Ending::Ok, (100.0 * 1.09_f64.powf(it.time.max(HEAL) - HEAL)) as u64);
-    let scenario = |recovers_to| Scenario { end: 30.0, recovers_to, ..Scenario::new() };
-    assert_eq!(scenario(None).missed(declines), None);
-    assert!(scenario(Some(0.5)).missed(declines).is_some());
+    let scenario = || Scenario { end: 30.0, ..Scenario::new() };
+    assert_eq!(scenario().missed(declines), None);
+    assert!(scenario().of_run(15.0).missed(declines).is_some());
+}
+
+#[test]
+fn limit_of_the_whole_run_counts_from_the_final_heal() {
+    let warms_up = |it: &Asked| slow_if((HEAL..20.0).contains(&it.time), 500);
+    assert!(Scenario::new().of_run(HEAL).missed(warms_up).is_some());
+    assert_eq!(Scenario::new().of_run(12.0).missed(warms_up), None);
 }
 
 #[test]
@@ -281,7 +317,7 @@ fn limit_begins_when_the_nodes_are_back() {
 
 #[test]
 fn history_with_absurd_times_is_compared_at_once() {
-    let mut tracker = Tracker::new(&Demands::default());
+    let mut tracker = Tracker::new(Scope::Incident, &Demands::default());
     tracker.note(&nemesis(0, json!({ "f": "phase", "value": { "phase": "drive" } })));
     tracker.begin(1, Request { id: 0, kind: "read", key: None, node: None });
     assert_eq!(tracker.finish(u64::MAX)[0].time, 0..u64::MAX);

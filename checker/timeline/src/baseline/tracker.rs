@@ -11,20 +11,28 @@ use super::comparison::Comparison;
 use super::margins::Baseline;
 use super::situation::{Change, Situation};
 use super::tally::{Group, Windows};
-use super::{MEMORY, SECOND};
+use super::{MEMORY, SECOND, WINDOW};
 use crate::demands::Demands;
 
-/// The length of a window.
-const WINDOW: u64 = SECOND / 2;
+/// The fraction of the rate that is enough after an incident.
+const FRACTION: f64 = 0.5;
+
+/// What is compared with what.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Scope {
+    /// For `degraded`: everything after each incident, with the time before that incident.
+    #[default]
+    Incident,
+    /// For `recovers_to`: the rate after the final heal, with that before the first fault.
+    Run,
+}
 
 /// Its methods take the events of a run in their order.
 #[derive(Debug)]
 pub struct Tracker {
+    scope: Scope,
     /// The fraction of the baseline's rate that is enough.
     fraction: f64,
-    /// Whether the baseline stays as it is until the next incident. `recovers_to` promises a
-    /// fraction of the earlier rate, however slowly the system declines.
-    is_fixed: bool,
     situation: Situation,
     clients: Clients,
     /// The latest windows in which the system was well. They are the next incident's baseline.
@@ -39,11 +47,23 @@ pub struct Tracker {
     ended: Vec<Calm>,
 }
 
+impl Scope {
+    /// Returns the fraction of the baseline's rate that is enough.
+    pub fn fraction(self, demands: &Demands) -> f64 {
+        let wanted = demands.recovers_to.unwrap_or(FRACTION);
+        match self {
+            // A rate that the workload accepts gets no warning.
+            Self::Incident => wanted.min(FRACTION),
+            Self::Run => wanted,
+        }
+    }
+}
+
 impl Tracker {
-    pub fn new(demands: &Demands) -> Self {
+    pub fn new(scope: Scope, demands: &Demands) -> Self {
         Self {
-            fraction: demands.fraction_of_baseline(),
-            is_fixed: demands.recovers_to.is_some(),
+            scope,
+            fraction: scope.fraction(demands),
             situation: Situation::default(),
             clients: Clients::default(),
             good: Windows::default(),
@@ -57,8 +77,7 @@ impl Tracker {
 
     /// Takes the demands of a workload that was not known at first, before its first fault.
     pub fn set_demands(&mut self, demands: &Demands) {
-        self.fraction = demands.fraction_of_baseline();
-        self.is_fixed = demands.recovers_to.is_some();
+        self.fraction = self.scope.fraction(demands);
     }
 
     pub fn begin(&mut self, time: u64, request: Request<'_>) {
@@ -99,7 +118,7 @@ impl Tracker {
 
         if self.is_calm() {
             self.clients.start_counting(line.time);
-            let mut comparison = Comparison::new(line.time, self.baseline.as_ref());
+            let mut comparison = Comparison::new(self.scope, line.time, self.baseline.as_ref());
             comparison.calm.continues_recovery = continues_recovery;
             self.current = Some(comparison);
         }
@@ -121,6 +140,12 @@ impl Tracker {
         self.current.as_ref().map(|comparison| &comparison.calm)
     }
 
+    /// Whether clients have just tried a kind of operation in vain that worked before this calm
+    /// time, and has not worked in it. That needs no baseline.
+    pub fn lacks_kind(&self, now: u64) -> bool {
+        self.clients.lacks_kind(now)
+    }
+
     /// Whether a permanent fault has left no baseline to compare with.
     pub fn has_lost_baseline(&self) -> bool {
         self.baseline.is_none() && self.original.is_some()
@@ -136,6 +161,9 @@ impl Tracker {
     /// Takes the latest good windows as the baseline of the fault that begins. If the last incident
     /// has not ended, they are still those from before it.
     fn renew_baseline(&mut self, down: &BTreeSet<String>) {
+        if self.scope == Scope::Run && self.baseline.is_some() {
+            return;
+        }
         // A permanent fault takes a while to show all its effects, such as timeouts.
         if self.situation.has_permanent_fault() && self.good.tally(&Group::All).length < SECOND {
             return;
@@ -172,6 +200,10 @@ impl Tracker {
         let Some(window) = self.clients.close_window(to, self.baseline.is_none()) else { return };
         let Some(comparison) = &mut self.current else { return };
         let window = Arc::new(window);
+        if self.scope == Scope::Run {
+            let calm = &mut comparison.calm;
+            calm.limit_from = calm.time.start.max(self.situation.final_heal.unwrap_or(to));
+        }
 
         let Some(baseline) = &mut self.baseline else {
             if comparison.add_without_baseline(&window) {
@@ -184,7 +216,7 @@ impl Tracker {
         if comparison.calm.is_back() {
             let candidates = std::mem::take(&mut comparison.candidates);
             self.good.append(&candidates);
-            if !self.is_fixed {
+            if self.scope == Scope::Incident {
                 baseline.extend(&candidates);
                 comparison.calm.baseline_rate = baseline.recent().tally(&Group::All).rate();
             }

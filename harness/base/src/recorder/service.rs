@@ -2,9 +2,10 @@
 //!
 //! A healthy follower may refuse every request, so a node is compared with the others. If several
 //! nodes served a kind of operation in turns, without a fault, that kind needs no leader. Every
-//! node should then serve it.
+//! node should then serve it. A deposed leader takes no turns, because it may serve for a while
+//! beside its successor.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use checker_base::history::{Cause, Event, EventType, Stage, operation_kind};
@@ -15,8 +16,7 @@ use super::{Open, Recorder};
 const SILENCE_NANOS: u64 = 200_000_000;
 /// How often successes must alternate between nodes to rule out a change of the leader.
 const TURNS_MIN: u32 = 6;
-/// Turns count after the first fault only until so many successes were seen: a deposed leader may
-/// serve for a while beside its successor.
+/// Turns count after the first fault only until so many successes were seen.
 const SAMPLE_SUCCESSES: u32 = 30;
 
 /// How a node treated the operations that began after some moment.
@@ -57,6 +57,10 @@ pub(super) struct Nodes {
     first_fault: Option<u64>,
     last_fault: Option<u64>,
     active_faults: u32,
+    /// The node that was last seen to lead.
+    leader: Option<String>,
+    /// The others that have led.
+    deposed: BTreeSet<String>,
 }
 
 /// The successes of one kind of operation while no fault was active.
@@ -66,6 +70,8 @@ struct Turns {
     last_node: String,
     /// How often the node changed.
     changes: u32,
+    /// The same before the first fault, which may depose a leader.
+    changes_before_faults: u32,
 }
 
 /// How one node has treated clients.
@@ -147,7 +153,7 @@ impl Recorder {
         let known = state.nodes.nodes.get(node)?;
         let is_waiting = state.open.values().any(|open| open.node.as_deref() == Some(node));
         let is_recent = |kind: &Kind| self.now() < Duration::from_nanos(kind.ended) + recently;
-        let is_shared = |f: &String| leaders != Leaders::PerShard && state.nodes.needs_no_leader(f);
+        let is_shared = |f: &String| state.nodes.needs_no_leader(f, leaders);
 
         // A node that serves again must also serve each kind that needs no leader.
         if known.has_served_since_heal() {
@@ -199,6 +205,11 @@ impl Nodes {
         }
     }
 
+    pub(super) fn note_leader(&mut self, node: &str) {
+        self.deposed.extend(self.leader.replace(node.into()));
+        self.deposed.remove(node);
+    }
+
     pub(super) fn note_invocation(&mut self, node: &str) {
         self.nodes.entry(node.into()).or_default().begun += 1;
     }
@@ -211,13 +222,19 @@ impl Nodes {
         is_served: bool,
     ) {
         let Some(name) = &open.node else { return };
-        if end.event_type == EventType::Ok && self.active_faults == 0 {
+        if end.event_type == EventType::Ok
+            && self.active_faults == 0
+            && !self.deposed.contains(name)
+        {
             let turns = self.turns.entry(operation_kind(&end.f, &end.value).into()).or_default();
             turns.seen = turns.seen.saturating_add(1);
             let counts_turns = self.first_fault.is_none() || turns.seen <= SAMPLE_SUCCESSES;
             if counts_turns && turns.last_node != *name {
                 turns.last_node.clone_from(name);
                 turns.changes = turns.changes.saturating_add(1);
+                if self.first_fault.is_none() {
+                    turns.changes_before_faults = turns.changes;
+                }
             }
         }
         if let Some(node) = self.nodes.get_mut(name) {
@@ -225,8 +242,14 @@ impl Nodes {
         }
     }
 
-    fn needs_no_leader(&self, f: &str) -> bool {
-        self.turns.get(f).is_some_and(|turns| turns.changes >= TURNS_MIN)
+    fn needs_no_leader(&self, f: &str, leaders: Leaders) -> bool {
+        let Some(turns) = self.turns.get(f) else { return false };
+        match leaders {
+            Leaders::PerShard => false,
+            // Without a `leader` probe, any node may have been deposed.
+            Leaders::One if self.leader.is_none() => turns.changes_before_faults >= TURNS_MIN,
+            Leaders::One | Leaders::None => turns.changes >= TURNS_MIN,
+        }
     }
 }
 

@@ -205,6 +205,9 @@ fn test_case(record: &Record, known: &Known, summary: &Summary) -> TestCase {
     let warnings = Vec::from_iter(warnings.map(|it| format!("warning: {}", line(&it))));
     if !warnings.is_empty() {
         case.set_system_err(warnings.join("\n"));
+        if summary.runs.tolerated_warnings > 0 && record.outcome == RunOutcome::Valid {
+            case.status = TestCaseStatus::skipped();
+        }
         if summary.denies_warnings && !matches!(case.status, TestCaseStatus::NonSuccess { .. }) {
             case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
             case.status.set_message(warnings.join("; "));

@@ -199,7 +199,7 @@ fn decisive(run_verdict: &RunVerdict) -> Option<&Report> {
 /// Says what to do about a run whose verdict is unknown.
 fn next_step(run_verdict: &RunVerdict) -> Option<String> {
     if denied::is_denied(run_verdict) {
-        return Some(denied::NEXT_STEP.into());
+        return Some(denied::next_step(run_verdict));
     }
     if !is_run(run_verdict) {
         return None;

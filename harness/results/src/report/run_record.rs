@@ -10,7 +10,7 @@ use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_os::resources::Resource;
-use faultline_search::runner::{Conclusion, may_repeat};
+use faultline_search::runner::{Conclusion, is_warned_by_host, may_repeat};
 use faultline_search::shrink::Reproduction;
 use serde_json::{Value, json};
 
@@ -90,8 +90,9 @@ impl RunRecord {
     }
 
     /// Whether another attempt may take its place.
-    pub fn may_repeat(&self) -> bool {
-        matches!(&self.outcome, Outcome::Checked { run_verdict, .. } if may_repeat(run_verdict))
+    pub fn may_repeat(&self, denies_warnings: bool) -> bool {
+        let Some(verdict) = self.run_verdict() else { return false };
+        may_repeat(verdict) || denies_warnings && is_warned_by_host(verdict)
     }
 
     fn conclusion(&self) -> Conclusion {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::baseline::{Calm, RATE_PERIOD};
+use checker::properties::baseline::RATE_PERIOD;
 use faultline_base::recorder::Recorder;
 use faultline_systems::System;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -36,15 +36,23 @@ struct Pause<'a>(&'a Steering);
 impl FullRecovery {
     /// Waits until the system serves as it did before. Before the first fault, it gives the
     /// clients, which began at `start`, time for a baseline.
-    pub(super) async fn await_baseline(&self, start: Instant) {
+    pub(crate) async fn await_baseline(&self, start: Instant) {
         if self.recorder.first_fault().is_none() {
             return sleep_until(start + Duration::from_nanos(RATE_PERIOD)).await;
         }
-        // With few operations nobody waits for the baseline, but a failing kind or key still shows.
-        let is_back = |calm: &Calm| !calm.needs_more_operations() && !calm.has_suspect;
-        while !self.recorder.compared(|tracker| tracker.current().is_none_or(is_back)) {
+        while !self.is_back() {
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// With few operations nobody waits for the baseline, but a failing kind or key still shows.
+    fn is_back(&self) -> bool {
+        let now = self.recorder.now().as_nanos() as u64;
+        self.recorder.compared(|comparisons| {
+            let tracker = &comparisons.of_incidents;
+            let Some(calm) = tracker.current() else { return true };
+            !calm.needs_more_operations() && !calm.has_suspect && !tracker.lacks_kind(now)
+        })
     }
 
     /// Whether the replicas come to agree while the clients pause. If not, the clients stay paused,

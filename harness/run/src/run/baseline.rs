@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use checker::properties::baseline::{Calm, EXTRA_WAIT, Severity, Throughput, Tracker};
+use checker::properties::baseline::{Calm, EXTRA_WAIT, Miss, Throughput, Tracker};
 use checker::properties::host::Host;
-use faultline_base::recorder::{Deadline, Line};
+use faultline_base::recorder::{Comparisons, Deadline, Line, Recorder};
 use faultline_spec::workload::Workload;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -20,7 +20,6 @@ const PAUSE: Duration = Duration::from_millis(20);
 struct Limits {
     /// `recovers_within`, and what a slow host may add to it in the check.
     recovery: Duration,
-    has_recovers_to: bool,
     has_deadline_passed: bool,
 }
 
@@ -64,14 +63,26 @@ impl TestBed {
             return Some(Throughput::NotComparable);
         }
         self.injector.note_conditions();
-        let limit = recovery_limit(workload);
-        let limits = Limits {
-            recovery: limit + self.recorder.slow.total().min(limit),
-            has_recovers_to: workload.expect.recovers_to.is_some(),
-            has_deadline_passed: deadline.has_passed_by(Duration::from_nanos(EXTRA_WAIT)),
-        };
-        self.recorder.compared(|tracker| conclude(tracker, &limits))
+        end_of_wait(&self.recorder, workload, deadline)
     }
+}
+
+/// Returns the result of the comparison, unless more operations may change it.
+pub(super) fn end_of_wait(
+    recorder: &Recorder,
+    workload: &Workload,
+    deadline: &Deadline,
+) -> Option<Throughput> {
+    let limit = recovery_limit(workload);
+    let limits = Limits {
+        recovery: limit + recorder.slow.total().min(limit),
+        has_deadline_passed: deadline.has_passed_by(Duration::from_nanos(EXTRA_WAIT)),
+    };
+    recorder.compared(|Comparisons { of_incidents, of_run }| {
+        let of_incident = conclude(of_incidents, &limits)?;
+        let Some(of_run) = of_run else { return Some(of_incident) };
+        Some(conclude(of_run, &limits)?.with_shortfall_of(of_incident))
+    })
 }
 
 fn conclude(tracker: &Tracker, limits: &Limits) -> Option<Throughput> {
@@ -86,7 +97,6 @@ fn conclude(tracker: &Tracker, limits: &Limits) -> Option<Throughput> {
 
 /// Whether more operations can change nothing, because the check will report the system anyway.
 fn has_missed(calm: &Calm, limits: &Limits) -> bool {
-    let may_violate = limits.has_recovers_to && calm.ends_at_low_rate();
-    let severity = if may_violate { Severity::Violation } else { Severity::Warning };
-    calm.miss(severity, limits.recovery.as_nanos() as u64, &Host::default()).is_some()
+    let limit = limits.recovery.as_nanos() as u64;
+    Miss::of(std::slice::from_ref(calm), limit, &Host::default()).is_some()
 }

@@ -108,7 +108,7 @@ impl Known {
         }
         let advice = format!("{advice}; to accept them all, end the line with `{ANY_DETAIL}`");
         let message = format!("{}:{number} may accept different crashes", self.path.display());
-        Some(Warning { kind: WarningKind::BroadKnownLine, message, advice })
+        Some(Warning::new(WarningKind::BroadKnownLine, message, &advice))
     }
 
     /// Whether a line has the fingerprint, alone or with the faults that it needs.

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::Path;
 
 use checker::mutation::{self, Mutation, Noticed};
+use checker::report::Warning;
 use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::sanitize;
@@ -77,6 +78,15 @@ pub struct Summary {
     /// How many of the valid runs have a warning.
     #[serde(skip)]
     warned: u64,
+    /// How many of these have only warnings that a slow host may explain.
+    #[serde(skip)]
+    warned_by_host: u64,
+    /// Whether every warning is one that a slow host may explain.
+    #[serde(skip)]
+    are_warnings_due_to_host: bool,
+    /// The limit of `--allow-slow-host`.
+    #[serde(skip)]
+    slow_host_percent: Option<f64>,
     /// How many violations are not known, with those that never come first in a run.
     #[serde(skip)]
     distinct_violations: usize,
@@ -105,6 +115,9 @@ pub struct Counts {
     /// The valid runs that `--deny-warnings` does not let pass.
     #[serde(skip)]
     pub denied: u64,
+    /// Those that it lets pass only because of `--allow-slow-host`.
+    #[serde(skip)]
+    pub tolerated_warnings: u64,
     /// Whether any run passed, apart from its known violations.
     #[serde(skip)]
     pub has_pass: bool,
@@ -154,11 +167,19 @@ impl Summary {
             slow_host: with(RunOutcome::Undecided).filter(|record| record.slow_host).count() as u64,
             tolerates_slow_host: false,
             denied: 0,
+            tolerated_warnings: 0,
             has_pass: with(RunOutcome::Valid).next().is_some()
                 || accepted.iter().any(|record| record.passes_otherwise()),
         };
 
+        let broad_lines = broad_lines(&runs, known);
+        let mut all_warnings = runs.iter().flat_map(|record| &record.warnings);
+        let is_warned_by_host = |record: &&&Record| Warning::are_due_to_host(&record.warnings);
+
         let mut summary = Self {
+            are_warnings_due_to_host: broad_lines.is_empty() && all_warnings.all(|it| it.slow_host),
+            warned_by_host: with(RunOutcome::Valid).filter(is_warned_by_host).count() as u64,
+            slow_host_percent: None,
             format: FORMAT,
             exit_code: counts.exit_code(shortfalls.is_empty()),
             origins: results.origins(),
@@ -172,7 +193,7 @@ impl Summary {
             errors: groups(with(RunOutcome::Failed).copied()),
             assertions: Assertions::sum(runs.iter().map(|run| run.assertions.clone())),
             flaky: groups(runs.iter().copied().filter(|record| record.is_flaky())),
-            warnings: [warnings(&runs), broad_lines(&runs, known)].concat(),
+            warnings: [warnings(&runs), broad_lines].concat(),
             denies_warnings: false,
             warned: with(RunOutcome::Valid).filter(|it| !it.warnings.is_empty()).count() as u64,
             never: Gap::all(&runs),
@@ -191,12 +212,26 @@ impl Summary {
     /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of
     /// all.
     pub fn allow_slow_host(&mut self, percent: f64) {
-        let Counts { valid, violation, known, unknown, failed, slow_host, .. } = self.runs;
-        let runs = valid + violation + known + unknown + failed;
-        self.runs.tolerates_slow_host = 100.0 * slow_host as f64 / runs as f64 <= percent;
+        self.slow_host_percent = Some(percent);
+        self.runs.tolerates_slow_host = self.tolerates(self.runs.slow_host);
         if self.exit_code == ExitCode::Undecided {
             self.exit_code = self.runs.exit_code(self.incomplete.is_empty());
         }
+    }
+
+    /// Whether so many runs are within the limit of `--allow-slow-host`.
+    fn tolerates(&self, count: u64) -> bool {
+        let Counts { valid, violation, known, unknown, failed, .. } = self.runs;
+        let runs = valid + violation + known + unknown + failed;
+        self.slow_host_percent.is_some_and(|percent| 100.0 * count as f64 / runs as f64 <= percent)
+    }
+
+    /// Whether `--allow-slow-host` covers all warnings, together with the unknown runs.
+    fn tolerates_warnings(&self) -> bool {
+        let has_clean_pass = self.runs.valid > self.warned_by_host;
+        self.are_warnings_due_to_host
+            && has_clean_pass
+            && self.tolerates(self.runs.slow_host + self.warned_by_host)
     }
 
     /// Records an error of the command itself, so that the reports agree with its exit code.
@@ -207,7 +242,7 @@ impl Summary {
 
     /// Returns the result of the campaign, before `--deny-warnings`.
     pub fn conclusion(&self) -> Conclusion {
-        Conclusion::new(self.exit_code, !self.warnings.is_empty())
+        Conclusion::new(self.exit_code, !self.warnings.is_empty() && !self.tolerates_warnings())
     }
 
     /// Applies `--deny-warnings`.
@@ -215,7 +250,11 @@ impl Summary {
         let code = self.conclusion().denying_warnings(true).exit_code();
         self.denies_warnings = code != self.exit_code;
         self.exit_code = code;
-        self.runs.denied = self.warned;
+        if self.tolerates_warnings() {
+            self.runs.tolerated_warnings = self.warned;
+        } else {
+            self.runs.denied = self.warned;
+        }
     }
 
     /// Whether it has every shard and every planned run.
@@ -344,7 +383,8 @@ impl fmt::Display for Counts {
             "unknown on a slow host"
         };
         let named = [
-            (self.valid - self.denied, "passed"),
+            (self.valid - self.denied - self.tolerated_warnings, "passed"),
+            (self.tolerated_warnings, "with a warning on a slow host and tolerated"),
             (self.denied, "with a warning"),
             (self.violation, "with a violation"),
             (self.known, "with a known violation"),
@@ -450,6 +490,8 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
 
 #[cfg(test)]
 mod tests {
+    use checker::report::WarningKind;
+
     use super::super::examples::{mixed, record, results};
     use super::*;
     use crate::runner::{RunPlan, Variant};
@@ -560,5 +602,25 @@ mod tests {
         assert_eq!(code(98, true, 1.0), ExitCode::Undecided);
         assert_eq!(code(99, false, 100.0), ExitCode::Undecided);
         assert_eq!(code(0, true, 100.0), ExitCode::Undecided);
+    }
+
+    #[test]
+    fn denied_warnings_are_tolerated_like_unknown_runs_if_a_slow_host_may_explain_them() {
+        let degraded = Warning::new(WarningKind::Degraded, "slow".into(), "look");
+        let code = |passes, warning: &Warning, percent: Option<f64>| {
+            let warnings = vec![warning.clone()];
+            let warned = Record { warnings, ..record(0, RunOutcome::Valid, &[]) };
+            let runs = (1..=passes).map(|seed| record(seed, RunOutcome::Valid, &[]));
+            let mut summary = Summary::of(&results(runs.chain([warned])), &Known::default(), None);
+            percent.inspect(|percent| summary.allow_slow_host(*percent));
+            summary.deny_warnings();
+            summary.exit_code
+        };
+        assert_eq!(code(99, &degraded, Some(100.0)), ExitCode::Undecided);
+        let degraded = degraded.on_slow_host();
+        assert_eq!(code(99, &degraded, Some(1.0)), ExitCode::Valid);
+        assert_eq!(code(99, &degraded, None), ExitCode::Undecided);
+        assert_eq!(code(98, &degraded, Some(1.0)), ExitCode::Undecided);
+        assert_eq!(code(0, &degraded, Some(100.0)), ExitCode::Undecided);
     }
 }

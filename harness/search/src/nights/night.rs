@@ -115,8 +115,10 @@ impl Night {
                 seen.is_accepted = were_accepted && rules.known.accepts(record, fingerprint);
             }
 
-            // An unknown run counts neither for a failure nor against it.
-            for warning in warnings.iter().filter(|_| record.outcome != RunOutcome::Undecided) {
+            // An unknown run counts neither for a failure nor against it, and nor does a warning
+            // that a slow host may explain.
+            let is_unknown = record.outcome == RunOutcome::Undecided;
+            for warning in warnings.iter().filter(|warning| !is_unknown && !warning.slow_host) {
                 let seen = night.failures.entry(name_of(warning)).or_default();
                 if seen.add_record(record, directory) {
                     seen.warning = Some(warning.to_string());

@@ -2,15 +2,21 @@
 
 use checker::analysis::{RunVerdict, Unknown};
 use checker::report::Warning;
-use checker::verdict::ExitCode;
+use checker::verdict::{ExitCode, Verdict};
 
 /// Whether another attempt may take the place of a run. It may not if anything points to a bug,
 /// because a later pass would hide that.
 pub fn may_repeat(verdict: &RunVerdict) -> bool {
     let only_lacks_evidence = Unknown::of(verdict).is_some_and(|it| it.only_lacks_evidence());
-    let had_outage =
-        verdict.warnings.iter().chain(&verdict.allowed_warnings).any(Warning::is_outage);
+    let mut warnings = verdict.warnings.iter().chain(&verdict.allowed_warnings);
+    let had_outage = warnings.any(|warning| warning.is_outage() && !warning.slow_host);
     only_lacks_evidence && !had_outage
+}
+
+/// Whether a run passes but for warnings that a slow host may explain. Under `--deny-warnings`,
+/// another attempt may take its place too.
+pub fn is_warned_by_host(verdict: &RunVerdict) -> bool {
+    verdict.verdict == Verdict::Valid && Warning::are_due_to_host(&verdict.warnings)
 }
 
 /// The result of a run, or of all runs of a campaign or a search.

@@ -80,7 +80,8 @@ pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
 /// Returns the substitute fingerprints for the warnings and missed deadlines of a run.
 fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
     let is_late = deadline_checks(verdict).any(|check| check.verdict == Verdict::Invalid);
-    let warned = verdict.warnings.iter().filter_map(|warning| match warning.kind {
+    let certain = verdict.warnings.iter().filter(|warning| !warning.slow_host);
+    let warned = certain.filter_map(|warning| match warning.kind {
         WarningKind::WriteOutage => Some(OUTAGE),
         WarningKind::Degraded => Some(DEGRADATION),
         WarningKind::StuckReplica => Some(STUCK_REPLICA),

@@ -323,9 +323,9 @@ pub struct Expectations {
     /// this long, and at least 10s, to learn of changes to eventually consistent objects.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovers_within: Option<Duration>,
-    /// The share of its baseline that the system must reach within `recovers_within` of each heal,
-    /// such as `50%`. The baseline is the rate of successful operations before the incident.
-    /// Without this key, less than 50% is only a warning.
+    /// The share of its baseline that the system must reach within `recovers_within` of the final
+    /// heal, such as `50%`. The baseline is the rate of successful operations before the first
+    /// fault.
     #[serde(default)]
     pub recovers_to: Option<units::Share>,
     /// Whether a rule with `after: recovery` also waits until the system serves as before, and

@@ -53,7 +53,8 @@ fn system_is_not_blamed_for_a_slow_host_or_a_missing_baseline() {
         run.cause = "timeout";
         run
     };
-    assert!(starved(json!({})).warnings().is_empty());
+    let warnings = starved(json!({})).check().warnings;
+    assert!(matches!(&warnings[..], [only] if only.slow_host), "{warnings:?}");
     assert_eq!(starved(json!({ "recovers_to": 0.5 })).verdict_of("recovery"), Unknown);
     let without = |demands| compared(json!({ "result": "no-baseline" }), demands);
     let verdict = without(json!({})).check();
@@ -77,8 +78,12 @@ fn incident_that_the_next_fault_cures_is_degraded_and_says_what_was_missing() {
         "{warning}"
     );
     assert!(verdict.incidents[0].shortfall.as_ref().unwrap().starts_with("writes: "));
-    assert_eq!(run(json!({ "recovers_to": 0.5 })).verdict_of("recovery"), Valid);
-    assert_eq!(run(json!({ "recovers_to": 0.8 })).verdict_of("recovery"), Invalid);
+    assert!(warning.message.starts_with("degraded since f2 "), "{warning}");
+
+    let reached = json!({ "result": "reached", "baseline": 60.0 });
+    let ends_well =
+        run(json!({ "recovers_to": 0.8 })).note(29.0, "throughput", "", reached).check();
+    assert_eq!((ends_well.verdict, ends_well.warnings.len()), (Valid, 1));
 }
 
 #[test]
@@ -146,14 +151,15 @@ fn writes_that_are_held_back_are_no_outage() {
 }
 
 #[test]
-fn outage_that_a_slow_host_explains_is_no_warning() {
-    let has_warning = |cause| {
+fn warning_says_whether_a_slow_host_may_explain_its_outage() {
+    let is_due_to_host = |cause| {
         let mut run = Run::new().kill("n2", 2.0..3.0).refusing("", "", 2.9..11.0).loaded(0.1, 0.9);
         run.cause = cause;
-        run.warnings().contains(&"write-outage")
+        let warnings = run.check().warnings;
+        warnings.iter().find(|it| it.kind.name() == "write-outage").unwrap().slow_host
     };
-    assert!(!has_warning("timeout"));
-    assert!(has_warning("error"), "the nodes refuse at once");
+    assert!(is_due_to_host("timeout"));
+    assert!(!is_due_to_host("error"), "the nodes refuse at once");
 }
 
 #[test]
@@ -199,4 +205,14 @@ fn wipe_exempts_an_exit_until_the_first_fault_after_the_node_was_ready() {
     };
     let other = |time| Run::new().fault(["pause", "resume"], &json!({ "node": "n2" }), time);
     assert_eq!([exit(other(2.5..2.6)), exit(other(4.0..5.0))], [Valid, Unknown]);
+}
+
+#[test]
+fn degradation_is_blamed_on_the_fault_since_which_it_lasts() {
+    let blamed = |from: f64| {
+        let run = Run::new().kill("n2", 2.0..3.0).kill("n3", 6.0..7.0);
+        run.refusing("n2", "write", from..31.0).check().warnings.remove(0).message
+    };
+    assert!(blamed(3.0).starts_with("degraded since f2 "), "{}", blamed(3.0));
+    assert!(blamed(7.0).starts_with("degraded since f6 "), "{}", blamed(7.0));
 }

@@ -2,6 +2,7 @@
 
 mod aftermath;
 mod script;
+mod waits;
 
 use checker::analysis::Unknown as Reason;
 use checker::nemesis::dropped::PROXIED_UDP;

@@ -12,6 +12,8 @@ pub(super) struct Run {
     lines: Vec<(f64, Value)>,
     /// When which nodes refuse which operations, by the beginnings of their names.
     refusals: Vec<(&'static str, &'static str, Range<f64>)>,
+    /// When the clients send none of their usual operations.
+    silences: Vec<Range<f64>>,
     pub(super) cause: &'static str,
     pub(super) has_transactions: bool,
     pub(super) expect: Value,
@@ -24,8 +26,15 @@ impl Run {
         let lines = Vec::new();
         let refusals = Vec::new();
         let expect = json!({});
-        let run =
-            Self { lines, refusals, expect, cause: "error", has_transactions: false, every: 1 };
+        let run = Self {
+            lines,
+            refusals,
+            silences: Vec::new(),
+            expect,
+            cause: "error",
+            has_transactions: false,
+            every: 1,
+        };
         let phases = [(0.0, "drive"), (20.0, "heal"), (30.0, "final-reads"), (30.0, "end")];
         let run = phases.iter().fold(run, |run, (time, phase)| {
             run.note(*time, "phase", "", json!({ "phase": phase }))
@@ -51,6 +60,20 @@ impl Run {
         time: Range<f64>,
     ) -> Self {
         self.refusals.push((node, f, time));
+        self
+    }
+
+    pub(super) fn silent(mut self, time: Range<f64>) -> Self {
+        self.silences.push(time);
+        self
+    }
+
+    /// Adds a read that n1 serves only at the end of a time.
+    pub(super) fn waiting(mut self, time: Range<f64>) -> Self {
+        for (time, event_type) in [(time.start, "invoke"), (time.end, "ok")] {
+            let line = json!({ "process": 9_999, "type": event_type, "f": "read", "node": "n1" });
+            self.lines.push((time, line));
+        }
         self
     }
 
@@ -119,13 +142,16 @@ impl Run {
         analyze(run.path(), &Settings::default()).unwrap().run_verdict().clone()
     }
 
-    fn conditions(self, time: f64, down: &[&str]) -> Self {
+    pub(super) fn conditions(self, time: f64, down: &[&str]) -> Self {
         self.note(time, "conditions", "", json!({ "voters": [NODES], "down": down }))
     }
 
     /// Each operation takes 10 ms.
     fn add_operation(&mut self, number: usize) {
         let time = (number / 6) as f64 / 10.0;
+        if self.silences.iter().any(|silence| silence.contains(&time)) {
+            return;
+        }
         let node = NODES[number % 3];
         let f = ["read", "write"][number % 2];
         let mut line = json!({ "process": number, "type": "invoke", "f": f, "node": node });

@@ -130,12 +130,17 @@ impl Observed<'_> {
 
     /// Explains an outage that violates no check, as a check would have.
     pub(super) fn with_outage(&self, stalled: Stalled, time: Range<u64>) -> Stalled {
-        if were_adapters_starting(&self.history, &time) {
-            let summary = format!("no operation could be tested, since {ADAPTERS_WERE_STARTING}");
+        if let Some(summary) = self.starting_adapters(&time) {
             return Stalled { summary, ..stalled };
         }
         let (outage, explanation) = self.outages().explain(time);
         Stalled { explanation, outage: Some(outage), ..stalled }
+    }
+
+    /// Describes a time in which the clients could not test the system.
+    fn starting_adapters(&self, time: &Range<u64>) -> Option<String> {
+        were_adapters_starting(&self.history, time)
+            .then(|| format!("no operation could be tested, since {ADAPTERS_WERE_STARTING}"))
     }
 
     /// Returns how much a check proves about a wait that was in vain. A wait that `was_cut_short`
@@ -262,10 +267,11 @@ impl Observed<'_> {
     }
 
     /// Returns the stall of a replica whose index does not move. It needs no repetition, because
-    /// bad luck cannot explain it.
+    /// bad luck cannot explain it. A slow host may.
     fn stuck_replica(&self) -> Option<Stalled> {
         let warning = self.warning(WarningKind::StuckReplica)?;
-        Some(Stalled::new(Stall::Replica, Certainty::Violation, &warning.message))
+        let certainty = if warning.slow_host { Certainty::Suspected } else { Certainty::Violation };
+        Some(Stalled::new(Stall::Replica, certainty, &warning.message))
     }
 
     fn degradation(&self) -> Option<Stalled> {
@@ -289,27 +295,35 @@ impl Observed<'_> {
 
     /// Returns a stall that breaks no guarantee, such as a wait that was missed or long.
     fn other_stall(&self) -> Option<Stalled> {
-        let of_wait = |wait: Wait<'_>| match wait.line.missed() {
+        let of_wait = |wait: Wait<'_>| Some((self.describe_long_wait(&wait)?, wait.time));
+        let (summary, time) = self.waits().find_map(of_wait).or_else(|| self.missed_recovery())?;
+        let summary = self.starting_adapters(&time).unwrap_or(summary);
+        Some(Stalled::new(Stall::Other, Certainty::Suspected, summary))
+    }
+
+    fn describe_long_wait(&self, wait: &Wait<'_>) -> Option<String> {
+        match wait.line.missed() {
             Some(missed) if wait.is_for_node() => Some(missed.to_string()),
-            Some(_) => self.missed_writes(&wait).map(String::from),
+            Some(_) => self.missed_writes(wait).map(String::from),
             None => {
                 let first = self.write_times().filter(|time| *time > wait.time.start).min()?;
                 let length = seconds(first - wait.time.start);
                 let is_stall = self.is_long(&(wait.time.start..first));
                 is_stall.then(|| format!("writes succeeded again only after {length:.0} s"))
             }
-        };
-        if let Some(summary) = self.waits().find_map(of_wait) {
-            return Some(Stalled::new(Stall::Other, Certainty::Suspected, summary));
         }
+    }
 
-        // A check that fails says more.
+    /// Returns what a rule has waited for in vain, and when. A check that fails says more.
+    fn missed_recovery(&self) -> Option<(String, Range<u64>)> {
         if self.run_verdict.verdict == Verdict::Invalid {
             return None;
         }
-        let mut between = self.lines(Note::NoRecovery).map(FaultLine::of);
-        let summary = between.find_map(|line| line.what().or_else(|| line.missed()))?;
-        Some(Stalled::new(Stall::Other, Certainty::Suspected, summary))
+        self.lines(Note::NoRecovery).find_map(|event| {
+            let line = FaultLine::of(event);
+            let began = event.time.saturating_sub(line.waited_ns().unwrap_or_default());
+            Some((line.what().or_else(|| line.missed())?.into(), began..event.time))
+        })
     }
 
     /// Whether a correct system may stall like this until an operator helps.

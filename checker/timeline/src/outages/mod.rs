@@ -1,0 +1,263 @@
+//! When the system did not serve. Every limit on an outage is a question about this timeline.
+//!
+//! For example, a server hangs from 3 s to 7 s, and its four clients wait for their responses. No
+//! request begins or fails in that time, but it is a *gap* of 4 s: a request that is still open is
+//! not served.
+//!
+//! A question names a [`Selection`] of operations. It then asks for their gaps, or for their first
+//! success after some time. The host has no part in the answer. [`Timeline::exemption`] says
+//! afterwards whether a slow host may explain it.
+
+mod gaps;
+mod rests;
+mod service;
+mod slow_host;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use checker_base::history::{Access, History, NEVER, Outcome, View};
+
+use self::gaps::GapTracker;
+pub use self::gaps::{Gap, Gaps};
+pub use self::service::{Requests, Service};
+use crate::between::begun_before;
+use crate::demands::Demands;
+use crate::pauses::{paused, united, writes_held};
+use crate::responses::is_served;
+
+/// The requests of a history, in the order of their events.
+pub struct Timeline<'a> {
+    history: &'a History,
+    is_of_run: bool,
+    success: Success,
+    /// The event that ends each operation, or [`NEVER`].
+    ends: Vec<u32>,
+    /// The latest of them up to each operation.
+    latest_ends: Vec<u32>,
+    /// Each invocation and completion in order, with the position of its operation.
+    events: Vec<(u32, u32)>,
+    /// The times in which clients were not allowed to send anything.
+    rests: Vec<Range<u64>>,
+    /// The same for writes.
+    without_writes: Vec<Range<u64>>,
+}
+
+/// An operation, and the time for which its client waited.
+pub type Wait<'a> = (View<'a>, Range<u64>);
+
+/// What ends a gap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Success {
+    /// Any response that shows a working system, including a `cas` mismatch.
+    Served,
+    /// Only the outcome *ok*.
+    Ok,
+}
+
+/// The operations that a question is about.
+#[derive(Clone, Copy, Debug)]
+pub enum Selection<'a> {
+    All,
+    Writes(&'a Demands),
+    Reads(&'a Demands),
+    Kind(&'a str),
+    Key { kind: &'a str, key: &'a str },
+    Node(&'a str),
+}
+
+impl<'a> Timeline<'a> {
+    pub fn of(history: &'a History) -> Self {
+        Self::counting(history, Success::Served)
+    }
+
+    pub fn counting(history: &'a History, success: Success) -> Self {
+        let ends = history.ends();
+        let latest_ends = running_maximum(&ends);
+        let events = events(history, &ends, 0..ends.len());
+        let rests = rests::of(history, &ends);
+        let without_writes = united(rests.iter().cloned().chain([writes_held(history)]));
+        let is_of_run = history.phase("drive").is_some();
+        Self { history, is_of_run, success, ends, latest_ends, events, rests, without_writes }
+    }
+
+    /// Returns the gaps of some operations. It lists only those that are `longer_than` a time.
+    pub fn gaps(&self, selection: Selection<'_>, longer_than: u64) -> Gaps {
+        let mut tracker = GapTracker::new(self.pauses(selection), longer_than);
+        for step in self.steps(&self.events).filter(|it| self.includes(selection, &it.operation)) {
+            tracker.add(&step);
+        }
+        tracker.finish(self)
+    }
+
+    /// Returns the gaps of each group of operations, such as those of each node. `plan` returns the
+    /// selection that a group stands for, and `longer_than` for it.
+    pub fn gaps_by<Group: Copy + Ord>(
+        &self,
+        group: impl Fn(&View<'a>) -> Option<Group>,
+        plan: impl Fn(Group, &View<'a>) -> (Selection<'a>, u64),
+    ) -> BTreeMap<Group, Gaps> {
+        let mut trackers = BTreeMap::new();
+        for step in self.steps(&self.events) {
+            let Some(group) = group(&step.operation) else { continue };
+            let tracker = trackers.entry(group).or_insert_with(|| {
+                let (selection, longer_than) = plan(group, &step.operation);
+                GapTracker::new(self.pauses(selection), longer_than)
+            });
+            tracker.add(&step);
+        }
+        trackers.into_iter().map(|(group, tracker)| (group, tracker.finish(self))).collect()
+    }
+
+    /// Returns what became of the requests of some operations.
+    pub fn requests(&self, selection: Selection<'_>) -> Requests {
+        let included = self.waits(selection).rev();
+        Requests::of(included.map(|(operation, time)| (time, self.is_success(&operation))))
+    }
+
+    /// Lists some operations in the order of their invocations, each with the time for which its
+    /// client waited.
+    pub fn waits(&self, selection: Selection<'_>) -> impl DoubleEndedIterator<Item = Wait<'a>> {
+        self.waits_among(selection, 0..self.ends.len())
+    }
+
+    /// Lists those of them that began in a time.
+    pub fn waits_begun(
+        &self,
+        selection: Selection<'_>,
+        time: Range<u64>,
+    ) -> impl Iterator<Item = Wait<'a>> {
+        let first = begun_before(self.history, time.start);
+        self.waits_among(selection, first..begun_before(self.history, time.end))
+    }
+
+    pub fn is_success(&self, operation: &View<'_>) -> bool {
+        match self.success {
+            Success::Served => is_served(operation),
+            Success::Ok => operation.outcome() == Outcome::Ok,
+        }
+    }
+
+    /// Returns the part of a gap that lies in a time, which it must overlap.
+    pub fn part(&self, selection: Selection<'_>, gap: &Gap, time: &Range<u64>) -> Gap {
+        let from = gap.from.max(time.start);
+        let to = gap.to.min(time.end).max(from);
+        Gap { from, to, paused: self.paused(selection, &(from..to)), ..*gap }
+    }
+
+    /// Returns for how much of a time clients were not allowed to send these operations.
+    pub fn paused(&self, selection: Selection<'_>, time: &Range<u64>) -> u64 {
+        paused(self.pauses(selection), time)
+    }
+
+    /// Returns the time of the last event.
+    pub fn end(&self) -> u64 {
+        self.history.events().checked_sub(1).map_or(0, |last| self.history.time(last))
+    }
+
+    fn waits_among(
+        &self,
+        selection: Selection<'_>,
+        places: Range<usize>,
+    ) -> impl DoubleEndedIterator<Item = Wait<'a>> {
+        let included = places.filter(move |it| self.includes(selection, &self.history.view(*it)));
+        included.map(|place| {
+            let operation = self.history.view(place);
+            (operation, operation.invoked_time()..self.time_of(self.ends[place]))
+        })
+    }
+
+    /// Returns positions among which are all operations that were open during a time.
+    fn places_around(&self, time: &Range<u64>) -> Range<usize> {
+        let first = self.latest_ends.partition_point(|end| self.time_of(*end) < time.start);
+        first..begun_before(self.history, time.end)
+    }
+
+    fn time_of(&self, end: u32) -> u64 {
+        if end == NEVER { self.end() } else { self.history.time(end as usize) }
+    }
+
+    fn includes(&self, selection: Selection<'_>, operation: &View<'_>) -> bool {
+        let is_selected = match selection {
+            Selection::All => true,
+            Selection::Writes(demands) => match self.success {
+                Success::Served => demands.tests_writing(operation),
+                Success::Ok => demands.is_write(operation),
+            },
+            Selection::Reads(demands) => !demands.is_write(operation),
+            Selection::Kind(kind) => operation.kind() == kind,
+            Selection::Key { kind, key } => {
+                operation.kind() == kind && operation.key().as_deref() == Some(key)
+            }
+            Selection::Node(node) => operation.node() == Some(node),
+        };
+        is_selected && !operation.failed_as_planned()
+    }
+
+    fn pauses(&self, selection: Selection<'_>) -> &[Range<u64>] {
+        let is_about_writes = match selection {
+            Selection::Writes(_) => true,
+            Selection::Kind(kind) | Selection::Key { kind, .. } => Access::of(kind).may_write(),
+            Selection::All | Selection::Reads(_) | Selection::Node(_) => false,
+        };
+        if is_about_writes { &self.without_writes } else { &self.rests }
+    }
+
+    /// Lists some events, each given with the position of its operation.
+    fn steps(&self, events: &[(u32, u32)]) -> impl Iterator<Item = Step<'a>> {
+        let steps = events.iter().map(|&(event, place)| {
+            let operation = self.history.view(place as usize);
+            let change = if operation.invoked() == event as usize {
+                Change::Invocation { end: self.ends[place as usize] }
+            } else {
+                Change::Completion { is_success: self.is_success(&operation) }
+            };
+            Step { time: self.history.time(event as usize), place, operation, change }
+        });
+        steps.filter(|step| !step.operation.failed_as_planned())
+    }
+}
+
+/// An event of an operation.
+struct Step<'a> {
+    time: u64,
+    /// The position of the operation.
+    place: u32,
+    operation: View<'a>,
+    change: Change,
+}
+
+#[derive(Clone, Copy)]
+enum Change {
+    /// `end` is the event of the completion, or [`NEVER`].
+    Invocation {
+        end: u32,
+    },
+    Completion {
+        is_success: bool,
+    },
+}
+
+/// Returns the invocations and completions of some operations in order, each with the position of
+/// its operation.
+fn events(history: &History, ends: &[u32], places: Range<usize>) -> Vec<(u32, u32)> {
+    let mut events = Vec::with_capacity(2 * places.len());
+    for place in places {
+        events.push((history.operations()[place].invoked, place as u32));
+        if ends[place] != NEVER {
+            events.push((ends[place], place as u32));
+        }
+    }
+    events.sort_unstable();
+    events
+}
+
+fn running_maximum(values: &[u32]) -> Vec<u32> {
+    let mut maximum = 0;
+    let mut maxima = Vec::with_capacity(values.len());
+    for value in values {
+        maximum = maximum.max(*value);
+        maxima.push(maximum);
+    }
+    maxima
+}

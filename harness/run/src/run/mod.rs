@@ -29,6 +29,8 @@ mod limits;
 mod logs;
 mod monitors;
 mod options;
+#[cfg(test)]
+mod oracle;
 mod phases;
 mod prepared;
 mod progress;

@@ -49,7 +49,7 @@ pub(crate) use self::host::bind_on_host;
 use self::port::Port;
 pub use self::probe::try_switch;
 use self::relayed::RelayedPort;
-pub use self::responses::{Connection, Replacement, Selector, Turn};
+pub use self::responses::{Connection, REQUEST_BYTES_MAX, Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
 use super::engine::{Delay, Impairment, Rule, Tally};
 use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};

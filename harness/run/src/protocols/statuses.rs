@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{PREPARED, Protocol, after_value, first_word, sql_verb};
+use super::request::EXECUTE;
+use super::sql::{Dialect, Text};
+use super::{Protocol, first_word};
 
 /// The first words of the statements that a connection has prepared, by their names or numbers.
 pub(crate) type Statements = BTreeMap<Vec<u8>, String>;
@@ -37,7 +39,7 @@ pub(crate) struct Reply {
 
 impl Reply {
     /// Reads the beginning of a response. None if its protocol cannot be read.
-    pub(crate) fn read(protocol: Protocol, request: &[u8], response: &[u8]) -> Option<Self> {
+    pub(crate) fn read(protocol: Protocol, response: &[u8]) -> Option<Self> {
         let error = match protocol {
             Protocol::Http => {
                 let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
@@ -48,10 +50,12 @@ impl Reply {
             Protocol::Redis if matches!(response, b"$-1\r\n" | b"*-1\r\n" | b"_\r\n") => {
                 return Some(Self { words: "nil".into(), is_error: true });
             }
-            Protocol::Redis | Protocol::Sql => {
-                let all = statuses(request, response, &mut Statements::new())?;
-                all.into_iter().find_map(|status| status.code)
+            Protocol::Redis => {
+                let mut replies = std::iter::successors(Some(response), |it| after_value(it));
+                replies.find_map(redis_error)
             }
+            Protocol::Postgres => postgres_error(response),
+            Protocol::MySql => mysql_error(response),
             Protocol::ZooKeeper => {
                 // The header has the length, the number of the request, a zxid and the error.
                 let code = i32::from_be_bytes(*response.get(16..)?.first_chunk()?);
@@ -68,7 +72,7 @@ impl Reply {
 
 /// A prepared statement also counts under its own first word, if its preparation was sampled.
 fn kinds_of_prepared(name: &[u8], prepared: &Statements) -> Vec<String> {
-    prepared.get(name).cloned().into_iter().chain([PREPARED.into()]).collect()
+    prepared.get(name).cloned().into_iter().chain([EXECUTE.into()]).collect()
 }
 
 fn with_code(kinds: Vec<String>, code: Option<&String>) -> Vec<Status> {
@@ -105,11 +109,35 @@ fn redis(mut request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
     }
     let mut statuses = Vec::new();
     while !request.is_empty() && !response.is_empty() {
-        let code = response.strip_prefix(b"-").map(first_word);
-        statuses.push(Status { kind: first_word(request), code });
+        statuses.push(Status { kind: first_word(request), code: redis_error(response) });
         (request, response) = after_value(request).zip(after_value(response)).unwrap_or_default();
     }
     Some(statuses)
+}
+
+fn redis_error(reply: &[u8]) -> Option<String> {
+    reply.strip_prefix(b"-").map(first_word)
+}
+
+/// Skips a value of RESP, the protocol of Redis. None if it is incomplete.
+fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
+    let mut left = 1_u64;
+    while left > 0 {
+        let end = bytes.windows(2).position(|it| it == b"\r\n")?;
+        let (kind, line) = bytes[..end].split_first()?;
+        // The length of nil is -1.
+        let length = str::from_utf8(line).ok().and_then(|it| it.parse::<u32>().ok());
+        bytes = &bytes[end + 2..];
+        left -= 1;
+        match (kind, length) {
+            (b'$' | b'=', Some(length)) => bytes = bytes.get(length as usize + 2..)?,
+            (b'*' | b'~' | b'>', Some(length)) => left += u64::from(length),
+            (b'%', Some(length)) => left += 2 * u64::from(length),
+            _ if b"+-:_,#($*".contains(kind) => {}
+            _ => return None,
+        }
+    }
+    Some(bytes)
 }
 
 /// Reads a PostgreSQL exchange. A message has a letter, its length in four bytes, and its content.
@@ -118,19 +146,15 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
     if !matches!(response, [b'1'..=b'z', 0, 0, ..]) {
         return None;
     }
-
-    // An ErrorResponse (`E`) has the SQLSTATE code in its field `C`.
-    let mut fields = postgres_message(response, b'E').unwrap_or_default().split(is_nul);
-    let code = fields.find_map(|field| field.strip_prefix(b"C"));
-    let code = code.map(|it| String::from_utf8_lossy(it).into_owned());
+    let code = postgres_error(response);
 
     // `Q` is a simple query, `P` parses a statement, and `B` binds values to one.
     let kinds = match request {
-        [b'Q', 0, _, _, _, query @ ..] => vec![sql_verb(query)],
+        [b'Q', 0, _, _, _, query @ ..] => vec![Text::read(query, Dialect::Postgres).verb()],
         [b'P', 0, _, _, _, named @ ..] => {
             let mut parts = named.split(is_nul);
             let name = parts.next()?;
-            let word = sql_verb(parts.next()?);
+            let word = Text::read(parts.next()?, Dialect::Postgres).verb();
             prepared.insert(name.into(), word.clone());
             // A read-only server still prepares an `INSERT`, so success needs a BindComplete (`2`).
             let has_result = code.is_some() || postgres_message(response, b'2').is_some();
@@ -141,6 +165,13 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
         _ => return None,
     };
     Some(with_code(kinds, code.as_ref()))
+}
+
+/// An ErrorResponse (`E`) has the SQLSTATE code in its field `C`.
+fn postgres_error(response: &[u8]) -> Option<String> {
+    let mut fields = postgres_message(response, b'E')?.split(|byte| *byte == 0);
+    let code = fields.find_map(|field| field.strip_prefix(b"C"))?;
+    Some(String::from_utf8_lossy(code).into_owned())
 }
 
 /// Returns the bytes from the content of the first message with this letter on.
@@ -158,25 +189,23 @@ fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Opti
     const PREPARE: u8 = 0x16;
     const EXECUTE: u8 = 0x17;
     const CLOSE: u8 = 0x19;
-    const ERROR: u8 = 0xff;
 
     // `COM_STMT_CLOSE` has no response.
     while let [5, 0, 0, 0, CLOSE, _, _, _, _, rest @ ..] = request {
         request = rest;
     }
-    let code = match *response {
-        [_, _, _, _, ERROR, low, high, ..] => Some(u16::from_le_bytes([low, high]).to_string()),
-        _ => None,
-    };
+    let code = mysql_error(response);
 
     // The second byte of the pair is the number of the response's packet: 1 after a command, and 2
     // after a login. Bytes 5 to 8 hold the id of a prepared statement.
     let kinds = match (request, response.get(2..4)?) {
         ([_, _, _, 0, PREPARE, query @ ..], [0, 1]) if code.is_none() => {
-            prepared.insert(response.get(5..9)?.into(), sql_verb(query));
+            prepared.insert(response.get(5..9)?.into(), Text::read(query, Dialect::MySql).verb());
             Vec::new()
         }
-        ([_, _, _, 0, QUERY | PREPARE, query @ ..], [0, 1]) => vec![sql_verb(query)],
+        ([_, _, _, 0, QUERY | PREPARE, query @ ..], [0, 1]) => {
+            vec![Text::read(query, Dialect::MySql).verb()]
+        }
         ([_, _, _, 0, EXECUTE, _, _, _, 0, ..], [0, 1]) => {
             kinds_of_prepared(&request[5..9], prepared)
         }
@@ -184,6 +213,12 @@ fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Opti
         _ => return None,
     };
     Some(with_code(kinds, code.as_ref()))
+}
+
+/// The packet of an error begins with 0xff and its code.
+fn mysql_error(response: &[u8]) -> Option<String> {
+    let [_, _, _, _, 0xff, low, high, ..] = *response else { return None };
+    Some(u16::from_le_bytes([low, high]).to_string())
 }
 
 #[cfg(test)]

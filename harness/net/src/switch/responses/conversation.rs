@@ -64,10 +64,7 @@ impl Conversation {
             (_, None) => false,
             (Reader::Http(pipeline), Some(data)) => pipeline.read_client(&data, start).is_ok(),
             (Reader::Opaque(bytes, from), Some(data)) => {
-                // A request that was too long has left a gap.
-                if from.plus(bytes.len()) == start {
-                    keep(bytes, &data);
-                }
+                place(bytes, *from, segment);
                 self.recognise_http(start, &data).is_ok()
             }
         };
@@ -88,8 +85,13 @@ impl Conversation {
                 // The request is the data that the server has acknowledged since it last sent any.
                 let received = segment.acknowledged.beyond(*from);
                 from.advance(segment.acknowledged);
-                let request = Vec::from_iter(bytes.drain(..received.min(bytes.len())));
-                let turn = Turn { request: without_tls_overhead(&request), response: &data };
+                let later = bytes.split_off(received.min(bytes.len()));
+                let request = std::mem::replace(bytes, later);
+                let turn = Turn {
+                    request: without_tls_overhead(&request),
+                    is_truncated: received > REQUEST_BYTES_MAX,
+                    response: &data,
+                };
                 self.may_be_ticket = turn.request.len() < request.len();
                 let is_lost = !turn.request.is_empty() && loses(turn);
                 Ok(is_lost.then_some(0))
@@ -174,7 +176,8 @@ impl Pipeline {
                     let (request, end) = self.waiting.pop_front().ok_or(NotHttp)?;
                     // A server may refuse a request before it has all of it.
                     let has_arrived = end.is_some_and(|end| segment.acknowledged.has_reached(end));
-                    if has_arrived && loses(Turn { request: &request, response }) {
+                    let is_truncated = request.len() == REQUEST_BYTES_MAX;
+                    if has_arrived && loses(Turn { request: &request, is_truncated, response }) {
                         return Ok(Some(offset));
                     }
                     let has_body = !request.starts_with(b"HEAD ") && !matches!(status, 204 | 304);
@@ -204,17 +207,30 @@ fn new_data(position: &mut Sequence, segment: &Tcp<'_>) -> Option<Vec<u8>> {
     Some([&vec![0; gap], data].concat())
 }
 
+/// Copies a segment to its place in the data that begins at `from`, up to [`REQUEST_BYTES_MAX`].
+/// So a retransmission fills the gap that a lost packet has left.
+fn place(bytes: &mut Vec<u8>, from: Sequence, segment: &Tcp<'_>) {
+    let data = segment.data.get(from.beyond(segment.sequence)..).unwrap_or_default();
+    let start = segment.sequence.beyond(from);
+    let end = REQUEST_BYTES_MAX.min(start + data.len());
+    if start < end {
+        bytes.resize(bytes.len().max(end), 0);
+        bytes[start..end].copy_from_slice(&data[..end - start]);
+    }
+}
+
 /// Appends data to a request, up to [`REQUEST_BYTES_MAX`].
 fn keep(request: &mut Vec<u8>, data: &[u8]) {
     request.extend(&data[..data.len().min(REQUEST_BYTES_MAX - request.len())]);
 }
 
 /// Skips the records that set up or end a session of TLS, because they are no request.
-fn without_tls_overhead(mut data: &[u8]) -> &[u8] {
+fn without_tls_overhead(request: &[u8]) -> &[u8] {
     const CHANGE_CIPHER: u8 = 20;
     const APPLICATION: u8 = 23;
     /// TLS 1.3 disguises an alert as application data of this length.
     const ALERT_BYTES: usize = 19;
+    let mut data = request;
     let mut previous = None;
     // A record's header has its kind, the version (3.1 to 3.4), and the length.
     while let [kind @ CHANGE_CIPHER..=APPLICATION, 3, 1..=4, high, low, rest @ ..] = data {
@@ -222,10 +238,11 @@ fn without_tls_overhead(mut data: &[u8]) -> &[u8] {
         // TLS 1.3 also disguises the last message of the handshake as application data.
         let is_disguised = previous == Some(CHANGE_CIPHER) || length == ALERT_BYTES;
         if *kind == APPLICATION && !is_disguised {
-            break;
+            return data;
         }
         data = rest.get(length..).unwrap_or_default();
         previous = Some(*kind);
     }
-    data
+    // A packet of MySQL can begin like a record, but what follows it is none.
+    if data.is_empty() { data } else { request }
 }

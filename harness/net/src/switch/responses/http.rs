@@ -107,7 +107,8 @@ pub(super) fn is_request(data: &[u8]) -> bool {
     let start = &data[..data.len().min(LINE_BYTES_MAX)];
     let end = start.iter().position(|byte| *byte == b'\n').unwrap_or_default();
     let line = start[..end].trim_ascii_end();
-    let has_method = line.first().is_some_and(u8::is_ascii_uppercase);
+    // A query of PostgreSQL also begins with a capital, and its first line may end in anything.
+    let has_method = matches!(line, [b'A'..=b'Z', b' '..=b'~', ..]);
     let has_version = line.ends_with(b" HTTP/1.1") || line.ends_with(b" HTTP/1.0");
     has_method && has_version
 }

@@ -25,7 +25,7 @@ use super::frame::{ACK, FIN, RST, SYN, Sequence, Tcp};
 use crate::LinkName;
 
 /// A selector sees so much of a request.
-const REQUEST_BYTES_MAX: usize = 1 << 20;
+pub const REQUEST_BYTES_MAX: usize = 64 << 20;
 /// The most connections that are followed. Further ones are left alone.
 const CONNECTIONS_MAX: usize = 100_000;
 
@@ -50,6 +50,8 @@ pub struct Connection<'a> {
 #[derive(Clone, Copy, Debug)]
 pub struct Turn<'a> {
     pub request: &'a [u8],
+    /// Whether the request went on beyond these bytes.
+    pub is_truncated: bool,
     pub response: &'a [u8],
 }
 

@@ -206,6 +206,21 @@ fn pipeline_arrives_whole_although_its_acknowledgements_are_slow() {
 }
 
 #[test]
+fn large_request_is_seen_whole_even_if_it_begins_like_http_or_tls() {
+    isolated("responses::large_request_is_seen_whole_even_if_it_begins_like_http_or_tls", || {
+        let pair = Pair::open(Instead::Close);
+        let postgres = "Q\0\0\0\x20SELECT 'GET / HTTP/1.1\r\n";
+        let mysql = "\x14\x03\x01\0\x03SELECT";
+        let requests = [postgres, mysql].map(|start| start.to_string() + &"x".repeat(3 << 20));
+        for request in &requests {
+            pair.request(request);
+            pair.response("ok");
+        }
+        assert!(pair.seen() == requests);
+    });
+}
+
+#[test]
 fn handshake_of_tls_is_no_request() {
     isolated("responses::handshake_of_tls_is_no_request", || {
         let pair = Pair::open(Instead::Close);

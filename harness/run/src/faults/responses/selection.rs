@@ -2,14 +2,14 @@
 //!
 //! `COMMIT` is a name that reports print, so it selects exactly the requests of that name. As a
 //! regular expression it would also match `READ COMMITTED`, and miss `commit`. `orders` is no name,
-//! and selects the requests that contain it.
+//! and selects the requests that contain it. So does a name, if a request cannot be read completely.
 
 use std::collections::BTreeSet;
 
 use faultline_spec::workload::Responses;
 use regex::bytes::Regex;
 
-use crate::protocols::{COMMIT, Protocol, Request};
+use crate::protocols::{COMMIT, Request};
 
 /// The most names that are remembered for one server. An HTTP path may differ in each request.
 const NAMES_MAX: usize = 50_000;
@@ -37,9 +37,11 @@ impl Selection {
             return true;
         }
         // A test may aim at its very first commit, which its server has not seen yet.
-        let is_commit_of_sql = self.text == COMMIT && request.protocol == Protocol::Sql;
+        let is_commit_of_sql = self.text == COMMIT && request.is_sql();
         let is_name = is_commit_of_sql || seen.0.contains(&self.text);
-        !is_name && self.pattern.as_ref().is_some_and(|pattern| pattern.is_match(bytes))
+        // What was not understood of a request may be just what the name means.
+        let is_ruled_out = is_name && request.is_complete;
+        !is_ruled_out && self.pattern.as_ref().is_some_and(|pattern| pattern.is_match(bytes))
     }
 }
 
@@ -56,18 +58,20 @@ impl SeenNames {
 
 #[cfg(test)]
 mod tests {
+    use faultline_net::Turn;
     use serde_json::json;
 
     use super::*;
-    use crate::protocols::{Prepared, describe};
+    use crate::protocols::RequestReader;
 
     /// Returns the positions of the requests that a `request` selects, if they come in this order.
     fn selected(text: &str, requests: &[&[u8]]) -> Vec<usize> {
         let fault = serde_json::from_value(json!({ "request": text })).unwrap();
         let selection = Selection::of(&fault).unwrap();
         let mut seen = SeenNames::default();
+        let mut reader = RequestReader::default();
         let mut is_selected = |bytes: &[u8]| {
-            let request = describe(bytes, b"", &mut Prepared::default());
+            let request = reader.read(Turn { request: bytes, is_truncated: false, response: b"" });
             seen.add(&request);
             selection.selects(&request, bytes, &seen)
         };
@@ -95,6 +99,16 @@ mod tests {
 
         let produce = b"\0\0\0\x11\0\0\0\x0a\0\0\0\x05\0\x07rdkafka";
         assert_eq!(selected("Produce", &[produce]), [0]);
+    }
+
+    #[test]
+    fn name_is_a_pattern_for_a_request_that_was_not_read_completely() {
+        let mysql: [&[u8]; 3] = [
+            b"\x07\0\0\0\x03INSERT",
+            b"\x10\0\0\0\x03SELECT 'INSERT'",
+            b"\x12\0\0\0\x03\x01\x01\0\x01\xfe\0\x01a\x01bINSERT ",
+        ];
+        assert_eq!(selected("INSERT", &mysql), [0, 2]);
     }
 
     #[test]

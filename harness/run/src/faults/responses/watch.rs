@@ -19,7 +19,7 @@ use faultline_spec::plan::CLIENTS;
 use super::census::Census;
 use super::selection::SeenNames;
 use super::{ActiveFault, NAME_CHARS_MAX};
-use crate::protocols::{Prepared, Reply, Request, describe};
+use crate::protocols::{Reply, Request, RequestReader};
 
 /// The most requests that are recorded for an operation after it has lost a response.
 const LATER_REQUESTS_MAX: usize = 50;
@@ -48,7 +48,7 @@ struct State {
 
 #[derive(Debug, Default)]
 struct ConnectionState {
-    prepared: Prepared,
+    reader: RequestReader,
     /// Whether it belongs to each program that was looked at, by pid.
     is_of_program: BTreeMap<u32, bool>,
 }
@@ -124,6 +124,7 @@ impl Selector for RequestWatch {
             call.state().requests_since_loss.get_or_insert(0);
             line = line.processes(&call.processes);
         }
+        state.connections.remove(&connection.ends);
         self.record(Note::ResponseLost, server, line.detail("of", fault));
         Some(replacement)
     }
@@ -137,7 +138,7 @@ impl State {
         if connection.is_new {
             *own = ConnectionState::default();
         }
-        let request = describe(turn.request, turn.response, &mut own.prepared);
+        let request = own.reader.read(turn);
 
         self.seen.entry(server.clone()).or_default().add(&request);
         if let Some(census) = &mut self.census
@@ -196,7 +197,7 @@ fn is_followed(call: &Call) -> bool {
 fn line_of(request: &Request, turn: Turn<'_>) -> FaultLine {
     let name = sanitize::shortened(&request.name, NAME_CHARS_MAX);
     let line = FaultLine::default().name(&name).is_read(request.is_read());
-    match Reply::read(request.protocol, turn.request, turn.response) {
+    match Reply::read(request.protocol, turn.response) {
         Some(Reply { words, is_error }) => {
             line.status(&sanitize::shortened(&words, NAME_CHARS_MAX)).is_error(is_error)
         }

@@ -4,9 +4,11 @@
 //! Stored histories contain these names, so they never change. Any other name, such as one of a
 //! Jepsen nemesis, has none of the effects.
 
+mod end_cause;
 mod lines;
 mod process_end;
 
+pub use self::end_cause::{EndCause, reports_memory_error};
 pub use self::lines::{FaultLine, NodeLine, Note};
 pub use self::process_end::ProcessEnd;
 

@@ -69,7 +69,7 @@ fn exits<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Blamed {
     let died = Note::NodeDied.lines(history).map(Symptom::of);
     // The system file expects these exits, but it cannot mean a segmentation fault.
     let expected = Note::NodeExited.lines(history).map(Symptom::of);
-    let crashed = expected.filter(Symptom::has_fatal_signal);
+    let crashed = expected.filter(Symptom::died_of_memory_error);
     let mut exits = Blamed::default();
     let gave_up = exemptions.processes.gave_up(history).filter(|exit| !exit.is_supervised());
     for exit in died.chain(gave_up).chain(crashed) {
@@ -124,7 +124,7 @@ fn may_fail(start: &FailedStart<'_>) -> bool {
     let has_other_data = end.f == FaultKind::Upgrade.stop()
         || line.aside().is_some()
         || line.refused_damaged_data().is_some();
-    has_other_data && !symptom.has_fatal_signal()
+    has_other_data && !symptom.died_of_memory_error()
 }
 
 /// Reports the exits and failed starts that no fault exempts, if there are any.

@@ -4,30 +4,9 @@ use std::collections::BTreeMap;
 
 use checker_base::history::{Event, History, Stage};
 use checker_base::nemesis::Effect::DisturbsCalls;
-use checker_base::nemesis::{FaultLine, NodeLine, Note};
+use checker_base::nemesis::{EndCause, FaultLine, NodeLine, Note, reports_memory_error};
 use serde_json::Value;
 
-/// The texts that precede a sanitizer's name in its report, as in `==ERROR: AddressSanitizer: `.
-const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
-/// The names of the sanitizers, without the suffix `Sanitizer`.
-const SANITIZERS: [&str; 6] =
-    ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
-/// The headers with which runtimes and glibc report a memory error or a data race.
-const MEMORY_ERRORS: [&str; 11] = [
-    // It follows reports that may have come long before the exit.
-    "ThreadSanitizer: reported ",
-    // Go and the JVM catch the signal, and print its name.
-    "SIGSEGV: segmentation violation",
-    "#  SIGSEGV (0xb)",
-    "WARNING: DATA RACE",
-    "fatal error: concurrent map ",
-    "double free or corruption (",
-    "free(): double free detected",
-    "malloc(): ",
-    "corrupted size vs. prev_size",
-    "*** stack smashing detected ***",
-    "*** buffer overflow detected ***",
-];
 /// Marks of a timeout, in lower case.
 const TIMEOUTS: [&str; 5] = ["timeout", "time-out", "timed out", "deadline exceeded", " stall"];
 
@@ -60,19 +39,23 @@ impl<'a> Symptom<'a> {
         (self.node.split(" (").next().unwrap_or_default(), self.incarnation)
     }
 
-    /// Whether no program does this on purpose: a segmentation fault, or a sanitizer's report.
-    pub fn is_never_deliberate(&self) -> bool {
+    /// Whether the process ended by a memory error. Of an older run, only the status says that.
+    pub fn died_of_memory_error(&self) -> bool {
+        let by_status = self.evidence.end().as_ref().map(EndCause::of_status);
+        self.evidence.end_cause().or(by_status) == Some(EndCause::MemoryError)
+    }
+
+    /// Whether it is a memory error, or a line about one. A line that a living process printed has
+    /// no recorded cause, and neither has an exit in an older run.
+    pub fn shows_memory_error(&self) -> bool {
         let mut lines = self.lines().chain(self.crash_lines());
-        self.has_fatal_signal() || lines.any(reports_memory_error)
+        let is_unread = self.evidence.end_cause().is_none();
+        self.died_of_memory_error() || is_unread && lines.any(reports_memory_error)
     }
 
     /// Whether the restart policy of the node allows this exit.
     pub fn is_supervised(&self) -> bool {
         self.evidence.supervised() == Some(true)
-    }
-
-    pub fn has_fatal_signal(&self) -> bool {
-        self.evidence.end().is_some_and(|end| end.is_never_deliberate())
     }
 
     /// Whether the last line of the process was about a timeout, and no signal ended it.
@@ -93,16 +76,6 @@ impl<'a> Symptom<'a> {
     fn lines(&self) -> impl DoubleEndedIterator<Item = &'a str> {
         self.evidence.log().chain(self.evidence.line())
     }
-}
-
-/// Whether a log line reports a memory error or a data race. Headers are matched exactly as
-/// printed, because a healthy server may log the same words.
-fn reports_memory_error(line: &str) -> bool {
-    let sanitizer = |prefix| Some(line.split_once(prefix)?.1.split_once("Sanitizer: ")?.0);
-    let counts_races = line.contains("Found ") && line.ends_with(" data race(s)");
-    counts_races
-        || SANITIZER_PREFIXES.into_iter().filter_map(sanitizer).any(|it| SANITIZERS.contains(&it))
-        || MEMORY_ERRORS.iter().any(|header| line.contains(header))
 }
 
 /// A node that did not start at the end of a fault.

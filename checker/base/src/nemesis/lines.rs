@@ -7,10 +7,10 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::ProcessEnd;
+use super::{EndCause, ProcessEnd};
 use crate::history::{Event, History};
 
 /// Declares the reader or the writer of a field.
@@ -197,12 +197,22 @@ impl NodeLine<&Value> {
     pub fn end(self) -> Option<ProcessEnd> {
         self.status().map(ProcessEnd::parse)
     }
+
+    /// Reads why the process ended. Releases up to 570dc957 did not record that.
+    pub fn end_cause(self) -> Option<EndCause> {
+        EndCause::deserialize(&self.0["end_cause"]).ok()
+    }
 }
 
 impl NodeLine {
     /// Writes how the process ended, as `status`.
     pub fn end(self, end: &ProcessEnd) -> Self {
         self.status(&end.to_string())
+    }
+
+    /// Writes why the process ended.
+    pub fn end_cause(self, cause: EndCause) -> Self {
+        self.detail("end_cause", cause)
     }
 
     /// Begins the entry of a node.

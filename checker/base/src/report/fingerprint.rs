@@ -25,6 +25,12 @@ pub const BEFORE_LOG_SIGNATURE: &str = " and reports ";
 /// Separates the signature of a crash from its detail, such as the last line of the process. Also
 /// precedes the signature of an outage.
 pub const BEFORE_DETAIL: &str = " -- ";
+/// Separates the lines of a message in the detail of a crash.
+pub const BETWEEN_LINES: &str = " ↵ ";
+/// Separates the last line of standard error from that of standard output.
+pub const BETWEEN_OUTPUTS: &str = " / ";
+/// Separates a frame from its caller.
+pub const BEFORE_CALLER: &str = " < ";
 
 /// The checks whose violations may be outages.
 const CHECKS_OF_OUTAGES: [&str; 3] = ["availability", "progress", "recovery"];
@@ -140,6 +146,37 @@ pub fn status_only(fingerprint: &str) -> Option<&str> {
 pub fn is_named_by(fingerprint: &str, name: &str) -> bool {
     [fingerprint, without_detail(fingerprint), as_released(fingerprint)].contains(&name)
         || is_outage_named_by(fingerprint, name)
+        || is_crash_named_by(fingerprint, name)
+}
+
+/// Whether `name` is a crash as 570dc957 wrote it. That had only the last line of a message, and no
+/// line of standard output if standard error came later. Of Redis, it had only the innermost frame.
+pub fn is_crash_named_by(fingerprint: &str, name: &str) -> bool {
+    let last_lines = with_last_lines_only(fingerprint);
+    let Some(rest) = without_count(&last_lines).strip_prefix(without_count(name)) else {
+        return false;
+    };
+    let is_shorter_form = if name.contains(BEFORE_DETAIL) {
+        rest.is_empty() || rest.starts_with(BETWEEN_OUTPUTS)
+    } else {
+        let frames = name.rsplit_once(" in ").map(|(_, frames)| frames);
+        rest.starts_with(BEFORE_CALLER) && frames.is_some_and(|it| !it.contains(BEFORE_CALLER))
+    };
+    is_crash(fingerprint) && is_shorter_form
+}
+
+/// Returns the fingerprint of a crash without the earlier lines of its last message.
+pub fn with_last_lines_only(fingerprint: &str) -> String {
+    match fingerprint.rsplit_once(BETWEEN_LINES) {
+        Some((_, last)) => format!("{}{BEFORE_DETAIL}{last}", without_detail(fingerprint)),
+        None => fingerprint.into(),
+    }
+}
+
+/// Removes the `… (7 more characters)` of a detail that was cut.
+fn without_count(fingerprint: &str) -> &str {
+    let cut = fingerprint.strip_suffix(" more characters)").and_then(|it| it.rsplit_once("… ("));
+    cut.map_or(fingerprint, |(kept, _)| kept)
 }
 
 /// Whether both are the same kind of outage, and the fingerprint has each part of the signature in

@@ -18,8 +18,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::fingerprint::{
-    BEFORE_DETAIL, BEFORE_LOG_SIGNATURE, Fingerprint, as_released, is_named_by, is_outage,
-    is_outage_named_by, status_only, with_outage_signature, without_detail, without_signature,
+    BEFORE_CALLER, BEFORE_DETAIL, BEFORE_LOG_SIGNATURE, BETWEEN_LINES, BETWEEN_OUTPUTS,
+    Fingerprint, as_released, is_crash_named_by, is_named_by, is_outage, is_outage_named_by,
+    status_only, with_last_lines_only, with_outage_signature, without_detail, without_signature,
 };
 pub use self::groups::{STALE_READ, ViolationGroup};
 pub use self::operation::OperationReport;

@@ -62,7 +62,7 @@ impl<'a> Exemptions<'a> {
     }
 
     pub(crate) fn blame(&self, symptom: &Symptom<'_>) -> Blame {
-        if symptom.is_never_deliberate() {
+        if symptom.shows_memory_error() {
             return Blame::System;
         }
         let by_disk = match self.contract {

@@ -17,6 +17,7 @@ mod log_watch;
 mod node_log;
 mod power;
 mod process;
+mod recent_output;
 mod recovery;
 mod restart_policy;
 mod spawn;

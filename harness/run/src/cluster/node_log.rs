@@ -13,7 +13,8 @@ use faultline_base::run_directory::logs::{self, LineTimes, LogWriter};
 use faultline_base::sanitize;
 use faultline_systems::{NodeStart, System};
 
-use super::crash_report::{Crash, CrashReport};
+use super::crash_report::Crash;
+use super::recent_output::{RecentOutput, RecentOutputs};
 use super::starter::Starter;
 
 /// The size limit of a log. Of the rest of the output, only the end is kept.
@@ -37,23 +38,6 @@ pub(crate) struct LastOutput {
     pub(super) ended: Option<Duration>,
 }
 
-/// The last line that a process has written to standard error. Its log mixes both outputs.
-#[derive(Clone, Debug, Default)]
-pub(super) struct LastError(Arc<Mutex<String>>);
-
-impl LastError {
-    fn set(&self, line: &[u8]) {
-        let line = String::from_utf8_lossy(line);
-        if !line.trim().is_empty() {
-            line.trim_end().clone_into(&mut self.0.lock().expect("nothing panics with this lock"));
-        }
-    }
-
-    fn get(&self) -> String {
-        self.0.lock().expect("nothing panics with this lock").clone()
-    }
-}
-
 impl LastOutput {
     pub(super) fn read(log: &Path) -> Self {
         Self { log: log.into(), lines: tail(log, LAST_LINES), ..Self::default() }
@@ -64,13 +48,13 @@ impl LastOutput {
         log: &Path,
         epoch: u64,
         end: &ProcessEnd,
-        last_error: &LastError,
+        outputs: &RecentOutputs,
     ) -> Self {
         let now = monotonic().saturating_sub(epoch);
         let times = LineTimes::read(log);
         let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
         let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
-        let crash = Crash::find(&logs::read(log).unwrap_or_default(), &last_error.get(), end, &age);
+        let crash = Crash::find(&logs::read(log).unwrap_or_default(), outputs.read(), end, &age);
         Self { crash, ended: Some(Duration::from_nanos(now)), ..Self::read(log) }
     }
 
@@ -83,8 +67,17 @@ impl LastOutput {
         if let Some(detail) = &self.crash.detail {
             line = line.crash_detail(detail);
         }
-        let Some(CrashReport { what, lines, is_fatal }) = &self.crash.report else { return line };
-        line.crash(NodeLine::default().what(what).log(lines).fatal(*is_fatal))
+        if let Some(cause) = self.crash.cause {
+            line = line.end_cause(cause);
+        }
+        if self.crash.quote.is_empty() {
+            return line;
+        }
+        let mut crash = NodeLine::default();
+        if let Some(what) = &self.crash.what {
+            crash = crash.what(what);
+        }
+        line.crash(crash.log(&self.crash.quote).fatal(self.crash.is_fatal))
     }
 }
 
@@ -95,7 +88,7 @@ impl std::fmt::Display for LastOutput {
             return writeln!(f, "The process printed nothing (log: {log}).");
         }
         writeln!(f, "The process printed (log: {log}):")?;
-        let lines = self.crash.report.as_ref().map_or(&self.lines, |crash| &crash.lines);
+        let lines = if self.crash.what.is_some() { &self.crash.quote } else { &self.lines };
         lines.iter().try_for_each(|line| writeln!(f, "  {line}"))
     }
 }
@@ -106,7 +99,7 @@ pub(super) fn follow_output(
     stderr: impl Read + Send + 'static,
     log: &Path,
     starter: &Starter<'_>,
-    last_error: LastError,
+    outputs: RecentOutputs,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
     let system = starter.system;
     let NodeStart { node, incarnation, .. } = starter.start;
@@ -117,34 +110,35 @@ pub(super) fn follow_output(
     /// Shows a line to the system. Returns whether the system has taken it, so it is not logged.
     type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
     // Starts a thread that copies one of the outputs.
-    let copy =
-        |source: Box<dyn Read + Send>, line_bytes_max, last_line: Option<LastError>, take: Take| {
-            let log = log.clone();
-            let system = system.clone();
-            let node = node.to_string();
-            let watches = starter.log_watches.clone();
-            std::thread::Builder::new().name("log".into()).spawn(move || {
-                let take = |line: &[u8]| {
-                    watches.printed(&node, line);
-                    if let Some(last_line) = &last_line {
-                        last_line.set(line);
-                    }
-                    take(&*system, &node, incarnation, line)
-                };
-                copy_lines(source, line_bytes_max, &log, take);
-            })
-        };
+    let copy = |source: Box<dyn Read + Send>, line_bytes_max, recent: RecentOutput, take: Take| {
+        let log = log.clone();
+        let system = system.clone();
+        let node = node.to_string();
+        let watches = starter.log_watches.clone();
+        std::thread::Builder::new().name("log".into()).spawn(move || {
+            let take = |line: &[u8]| {
+                watches.printed(&node, line);
+                let is_taken = take(&*system, &node, incarnation, line);
+                if !is_taken {
+                    recent.add(line);
+                }
+                is_taken
+            };
+            copy_lines(source, line_bytes_max, &log, take);
+        })
+    };
 
     let errors = copy(
         Box::new(stderr),
         LINE_BYTES_MAX,
-        Some(last_error),
+        outputs.errors,
         |system, node, incarnation, line| system.printed(node, incarnation, line),
     )?;
     let longest = system.line_bytes_max();
-    let output = copy(Box::new(stdout), longest, None, |system, node, incarnation, line| {
-        system.wrote(node, incarnation, line)
-    })?;
+    let output =
+        copy(Box::new(stdout), longest, outputs.output, |system, node, incarnation, line| {
+            system.wrote(node, incarnation, line)
+        })?;
     Ok(vec![errors, output])
 }
 

@@ -309,7 +309,7 @@ impl Process {
         };
         let output = match &why {
             Unready::Ended { status } => {
-                LastOutput::after_end(&self.log, self.epoch, status, &self.fate.last_error)
+                LastOutput::after_end(&self.log, self.epoch, status, &self.fate.outputs)
             }
             Unready::Refused(_) | Unready::TimedOut { .. } => LastOutput::read(&self.log),
         };

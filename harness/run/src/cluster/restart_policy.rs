@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use checker::nemesis::EndCause;
 use faultline_systems::RestartPolicy;
 
 use super::{Cluster, Exit};
@@ -22,13 +23,7 @@ impl Cluster {
 
     /// Whether the policy allows the exit, so that it is no violation.
     pub(crate) fn is_supervised(&self, exit: &Exit) -> bool {
-        self.restarts_after(exit) && !is_crash(exit)
+        let cause = exit.output.crash.cause.unwrap_or_else(|| EndCause::of_status(&exit.status));
+        self.restarts_after(exit) && cause == EndCause::Deliberate
     }
-}
-
-/// A panic, a failed assertion and the report of a sanitizer may end with an ordinary exit code.
-fn is_crash(exit: &Exit) -> bool {
-    let Exit { status, output, .. } = exit;
-    let died_of_signal = status.signal().is_some() && !status.is_orderly_shutdown();
-    output.crash.is_bug || died_of_signal
 }

@@ -17,8 +17,9 @@ use rustix::process::Signal;
 use tokio::sync::{mpsc, watch};
 
 use super::log_watch::LogWatches;
-use super::node_log::{LastError, LastOutput, follow_output};
+use super::node_log::{LastOutput, follow_output};
 use super::process::Exit;
+use super::recent_output::RecentOutputs;
 
 /// How long to wait for the rest of the output after a node ended.
 const LOG_GRACE: Duration = Duration::from_millis(200);
@@ -29,7 +30,7 @@ const END_POLL: Duration = Duration::from_millis(10);
 /// What the processes of a node share.
 #[derive(Debug, Default)]
 pub(super) struct Fate {
-    pub(super) last_error: LastError,
+    pub(super) outputs: RecentOutputs,
     /// Whether the harness ends them, or they are not ready yet.
     pub(super) expected: AtomicBool,
     /// Whether the harness ends them. A crash is reported even then.
@@ -68,11 +69,11 @@ impl Starter<'_> {
             Kept::start(self.spawner, placement, command, &invocation, &fate.family)
                 .with_context(|| format!("cannot start {}", program.path.display()))?;
         let pid = kept.pid();
-        let last_error =
-            if sidecar.is_some() { LastError::default() } else { fate.last_error.clone() };
+        let outputs =
+            if sidecar.is_some() { RecentOutputs::default() } else { fate.outputs.clone() };
         let waiter = Waiter {
-            logging: follow_output(stdout, stderr, log, self, last_error.clone())?,
-            last_error,
+            logging: follow_output(stdout, stderr, log, self, outputs.clone())?,
+            outputs,
             node: node.into(),
             sidecar: sidecar.map(String::from),
             incarnation,
@@ -93,7 +94,7 @@ impl Starter<'_> {
 
 /// Waits for the end of a program in a thread of its own.
 struct Waiter {
-    last_error: LastError,
+    outputs: RecentOutputs,
     logging: Vec<JoinHandle<()>>,
     node: String,
     /// The name of the program, unless it is the main one.
@@ -202,7 +203,7 @@ impl Waiter {
         };
         let incarnation = self.incarnation;
         let pid = self.pid;
-        let output = LastOutput::after_end(&self.log, self.epoch, &status, &self.last_error);
+        let output = LastOutput::after_end(&self.log, self.epoch, &status, &self.outputs);
         let _ = self.exits.send(Exit {
             node,
             sidecar_of,

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use checker::report::{
-    Warning, WarningKind, is_outage, is_outage_named_by, status_only, without_detail,
-    without_signature,
+    Warning, WarningKind, is_crash_named_by, is_outage, is_outage_named_by, status_only,
+    with_last_lines_only, without_detail, without_signature,
 };
 use checker::sort::SharedSort;
 use faultline_base::bounded_file::read_text;
@@ -67,7 +67,7 @@ impl Known {
     pub fn not_among(&self, seen: &BTreeSet<&str>) -> Vec<String> {
         let matched: BTreeSet<_> = seen.iter().flat_map(|it| spellings(it)).collect();
         let is_matched =
-            |line: &str| matched.contains(line) || seen.iter().any(|it| accepts_outage(line, it));
+            |line: &str| matched.contains(line) || seen.iter().any(|it| accepts_by_part(line, it));
         let lines = self.lines.iter().filter(|(line, _)| !is_matched(line));
         let seen: Vec<_> = seen.iter().copied().collect();
         let warning = |(line, at): (&String, &usize)| {
@@ -80,12 +80,14 @@ impl Known {
     /// Whether some line accepts this fingerprint, exactly or in a broader form.
     pub(crate) fn contains(&self, fingerprint: &str) -> bool {
         spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
-            || self.lines.keys().any(|line| accepts_outage(line, fingerprint))
+            || self.lines.keys().any(|line| accepts_by_part(line, fingerprint))
     }
 
     /// Whether a line has this fingerprint with its signature, and does not accept every crash.
     pub(crate) fn names(&self, fingerprint: &str) -> bool {
-        self.lines.contains_key(fingerprint) || self.lines.contains_key(without_detail(fingerprint))
+        self.lines.contains_key(fingerprint)
+            || self.lines.contains_key(without_detail(fingerprint))
+            || self.lines.keys().any(|line| is_crash_named_by(fingerprint, line))
     }
 
     /// Warns if the line for a crash would accept other crashes too, which its author may not know.
@@ -102,7 +104,8 @@ impl Known {
         } else {
             return None;
         };
-        let (_, number) = self.lines.iter().find(|(line, _)| without_needs(line) == broad)?;
+        let is_broad = |line: &str| line == broad || has_only_last_lines(line, fingerprint);
+        let (_, number) = self.lines.iter().find(|(line, _)| is_broad(without_needs(line)))?;
         if self.deliberately_broad.contains(number) {
             return None;
         }
@@ -115,7 +118,7 @@ impl Known {
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
         let spellings = spellings(fingerprint).map(|it| it.trim_end_matches(QUOTES));
         let mut lines = self.lines.keys().map(|line| without_needs(line));
-        lines.any(|line| spellings.contains(&line) || is_outage_named_by(fingerprint, line))
+        lines.any(|line| spellings.contains(&line) || is_named_by_part(fingerprint, line))
     }
 
     /// Whether a violation of a run is known. One fingerprint of a crash may accept both.
@@ -146,11 +149,20 @@ fn spellings(fingerprint: &str) -> [&str; 3] {
     [fingerprint, without_detail(fingerprint), any_crash]
 }
 
-/// Whether a line has some parts of the signature of an outage, and the same faults if any.
-fn accepts_outage(line: &str, fingerprint: &str) -> bool {
+/// Whether a line has a part of a signature that suffices, and the same faults if any.
+fn accepts_by_part(line: &str, fingerprint: &str) -> bool {
     let needs = |text: &str| text.split_once(BEFORE_NEEDS).map(|(_, needs)| needs.to_string());
-    is_outage_named_by(without_needs(fingerprint), without_needs(line))
+    is_named_by_part(without_needs(fingerprint), without_needs(line))
         && needs(line) == needs(fingerprint)
+}
+
+/// Whether a line has only the end of a crash's message, which a panic hook prints for every crash.
+fn has_only_last_lines(line: &str, fingerprint: &str) -> bool {
+    with_last_lines_only(fingerprint) != fingerprint && is_crash_named_by(fingerprint, line)
+}
+
+fn is_named_by_part(fingerprint: &str, name: &str) -> bool {
+    is_outage_named_by(fingerprint, name) || is_crash_named_by(fingerprint, name)
 }
 
 /// Removes the faults that a finding of a search needs from its line.
@@ -273,6 +285,29 @@ mod tests {
             ["known.txt:3: no run has the violation `linearisable: stale read`; did you mean \
               `linearizable: stale read`?"]
         );
+    }
+
+    #[test]
+    fn line_of_570dc957_accepts_the_crashes_that_it_did() {
+        let crash = |rest: &str| format!("nodes-alive: … terminated unexpectedly with {rest}");
+        let hook = crash("exit code 101 -- panicked ↵ no vote ↵ Set RUST_BACKTRACE");
+        let both = crash("exit code 1 -- no vote / shutting down");
+        let frames = crash("SIGSEGV, in debugCommand < call < processCommand");
+        for (line, fingerprint, is_accepted, is_broad) in [
+            (&hook, &hook, true, false),
+            (&crash("exit code 101 -- Set RUST_BACKTRACE"), &hook, true, true),
+            (&crash("exit code 101 -- panicked ↵ a gap ↵ Set RUST_BACKTRACE"), &hook, false, false),
+            (&crash("exit code 1 -- no vote"), &both, true, false),
+            (&crash("exit code 1 -- no"), &both, false, false),
+            (&crash("exit code 1 -- shutting down"), &both, false, false),
+            (&crash("SIGSEGV, in debugCommand"), &frames, true, false),
+            (&crash("SIGSEGV, in debugCommand < call"), &frames, false, false),
+        ] {
+            let known = list(line);
+            assert_eq!(known.contains(fingerprint), is_accepted, "{line}");
+            assert_eq!(known.mentions(fingerprint), is_accepted, "{line}");
+            assert_eq!(known.broad_line(fingerprint).is_some(), is_broad, "{line}");
+        }
     }
 
     #[test]

@@ -5,9 +5,10 @@
 use checker::report::message::{self, masked};
 use faultline_base::sanitize::shortened;
 
-use super::formats::{node_frames, rust_frames};
+use super::final_log::{FinalLog, first_lines};
+use super::formats::{REPORT_LINES_MAX, node_frames, rust_frames};
+use super::last_message;
 use super::signature::{Frames, message, pattern, source};
-use super::{FinalLog, REPORT_LINES_MAX, first_lines};
 
 const CHARS_MAX: usize = 400;
 
@@ -19,6 +20,16 @@ pub(super) fn of_report(report: &str) -> Option<String> {
     if rust_frames(report).names_a_function() {
         return None;
     }
+    short_position(position)
+}
+
+/// Returns the position in a file of Rust that a line names.
+pub(super) fn rust_position(line: &str) -> Option<String> {
+    let line = message::without_colours(line);
+    short_position(pattern!(r"[\w./-]+\.rs(?::\d+)+").find(&line)?.as_str())
+}
+
+fn short_position(position: &str) -> Option<String> {
     if !position.starts_with('/') {
         return Some(for_known_line(position));
     }
@@ -27,38 +38,43 @@ pub(super) fn of_report(report: &str) -> Option<String> {
     Some(for_known_line(&position[slash + 1..]))
 }
 
-/// Describes a crash whose log has none of the `FORMATS`.
-pub(super) fn of_log(log: &FinalLog<'_>) -> Option<String> {
-    let detail = if log.has_ended_itself {
+/// Describes a crash whose log has none of the `FORMATS`. Returns the detail, and the text from its
+/// message on.
+pub(super) fn of_log(log: &FinalLog<'_>) -> Option<(String, String)> {
+    let report = if log.has_ended_itself() {
         glog_fatal(log.shutdown)
             .or_else(|| glog_signal(log.shutdown))
             .or_else(|| node_error(log.last_moment))
-            .or_else(|| last_line(log))
     } else {
-        // A signal such as SIGSEGV comes unannounced, so the last line would differ in each run.
         glog_signal(log.shutdown)
     };
-    Some(for_known_line(&detail?))
+    match report {
+        Some((detail, text)) => Some((for_known_line(&detail), text.into())),
+        None if log.has_ended_itself() => last_message::read(log),
+        // A signal such as SIGSEGV comes unannounced, so the last line would differ in each run.
+        None => None,
+    }
 }
 
 /// Reads a failed `CHECK` or a `LOG(FATAL)` of glog. Abseil and klog have the same header. Only
 /// the line number distinguishes two `CHECK(ok)` in one function.
-fn glog_fatal(log: &str) -> Option<String> {
+fn glog_fatal(log: &str) -> Option<(String, &str)> {
     let header = pattern!(r"^F\d{4,8} [\d:.]+ +\d+ (\S+):(\d+)\] (.*)").captures(log)?;
     let without_operands = pattern!(r" \([^()]* vs\. [^()]*\)").replace(&header[3], "");
     let what = format!("{}:{}: {}", source(&header[1]), &header[2], masked(&without_operands));
-    let frames = glog_frames(&log[header.get(0)?.start()..]).unwrap_or_default();
-    Some(frames.signature(&what))
+    let report = &log[header.get(0)?.start()..];
+    Some((glog_frames(report).unwrap_or_default().signature(&what), report))
 }
 
 /// Reads the backtrace of glog's signal handler.
-fn glog_signal(log: &str) -> Option<String> {
+fn glog_signal(log: &str) -> Option<(String, &str)> {
     let header = pattern!(r"^\*\*\* SIG[A-Z]+ .*received ").find(log)?;
-    let frames = glog_frames(&log[header.start()..])?;
+    let report = &log[header.start()..];
+    let frames = glog_frames(report)?;
     if !frames.names_a_function() {
         return None;
     }
-    Some(frames.signature(""))
+    Some((frames.signature(""), report))
 }
 
 fn glog_frames(report: &str) -> Option<Frames> {
@@ -68,34 +84,16 @@ fn glog_frames(report: &str) -> Option<Frames> {
 }
 
 /// Reads whatever a Node.js program has thrown. Its last line is only the version of Node.js.
-fn node_error(log: &str) -> Option<String> {
+fn node_error(log: &str) -> Option<(String, &str)> {
     let footer = pattern!(r"^Node\.js v\d").find(log)?;
     // The error follows the marker below the statement that threw it.
     let marker = pattern!(r"^[ \t]*\^+$").find_iter(&log[..footer.start()]).last()?;
     let report = log[marker.end()..].trim_start();
     let what = message(report.lines().next()?);
-    Some(node_frames(report).unwrap_or_default().signature(&what))
-}
-
-/// Returns the last line of standard error, and that of the log if it is another. Either may be the
-/// reason, because C and Python hold back their standard output until they exit.
-fn last_line(log: &FinalLog<'_>) -> Option<String> {
-    // Some loggers of Go add their frames to a fatal message, and `go run` adds the status.
-    let messages = pattern!(r"^\S+\n\t.*:\d+$|^exit status \d+$").replace_all(log.last_moment, "");
-    let has_words = |line: &String| line.contains(char::is_alphabetic);
-    let of_errors = messages.lines().rfind(|line| line.trim_end() == log.last_error).map(masked);
-    let of_log = messages.lines().map(masked).rfind(has_words);
-
-    // A line that the process has survived before, as of a request, does not say why it ended.
-    let recent = Vec::from_iter(log.whole.lines().rev().take(REPORT_LINES_MAX).map(masked));
-    let is_new = |line: &String| recent.iter().filter(|other| *other == line).count() <= 1;
-    let candidates = of_errors.filter(has_words).into_iter().chain(of_log);
-    let mut lines = Vec::from_iter(candidates.filter(is_new));
-    lines.dedup();
-    if lines.is_empty() { None } else { Some(lines.join(" / ")) }
+    Some((node_frames(report).unwrap_or_default().signature(&what), report))
 }
 
 /// Prepares a detail for a list of known failures.
-fn for_known_line(text: &str) -> String {
+pub(super) fn for_known_line(text: &str) -> String {
     shortened(&message::for_known_line(text), CHARS_MAX)
 }

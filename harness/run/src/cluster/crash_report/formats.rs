@@ -2,11 +2,16 @@
 
 use std::sync::LazyLock;
 
-use regex::Captures;
+use regex::{Captures, Match};
 
-use super::first_lines;
+use super::final_log::first_lines;
 use super::signature::{Frames, LINES_BEFORE_FRAMES_MAX, Pattern};
 use super::signature::{function, message, pattern, source};
+
+/// How many of the first and of the last headers of a format are tried, and how much is read after
+/// each.
+const CANDIDATES_MAX: usize = 100;
+pub(super) const REPORT_LINES_MAX: usize = 2_000;
 
 /// Whether a process can go on after a report, which decides where to look for it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -22,6 +27,7 @@ pub(super) enum Severity {
     Exception,
 }
 
+#[derive(Clone, Copy)]
 pub(super) struct Format {
     pub(super) severity: Severity,
     /// The first line of a report.
@@ -30,17 +36,71 @@ pub(super) struct Format {
     describe: fn(&Captures<'_>, &str) -> Option<String>,
 }
 
+/// A report in a log.
+pub(super) struct Report<'a> {
+    format: &'static Format,
+    /// Its signature.
+    pub(super) what: String,
+    /// The log from its header on, which may be in the middle of a line.
+    pub(super) text: &'a str,
+    pub(super) with_whole_first_line: &'a str,
+    /// How far its header is from the end of the log.
+    pub(super) bytes_to_end: usize,
+}
+
 impl Format {
-    /// Returns the offsets at which a report may begin.
-    pub(super) fn headers<'a>(&'a self, log: &'a str) -> impl Iterator<Item = usize> + 'a {
-        self.header.find_iter(log).map(|found| found.start())
+    /// Lists the reports of this format in a log.
+    pub(super) fn reports<'a>(
+        &'static self,
+        log: &'a str,
+    ) -> impl DoubleEndedIterator<Item = Report<'a>> {
+        let mut starts = Vec::from_iter(self.header.find_iter(log).map(|found| found.start()));
+        if starts.len() > 2 * CANDIDATES_MAX {
+            starts.drain(CANDIDATES_MAX..starts.len() - CANDIDATES_MAX);
+        }
+        starts.into_iter().filter_map(move |start| {
+            let text = first_lines(&log[start..], REPORT_LINES_MAX);
+            let line_start = log[..start].rfind('\n').map_or(0, |end| end + 1);
+            Some(Report {
+                format: self,
+                what: self.read(text)?,
+                text,
+                with_whole_first_line: &log[line_start..start + text.len()],
+                bytes_to_end: log.len() - start,
+            })
+        })
     }
 
     /// Returns the signature of a report that begins with the header.
-    pub(super) fn read(&self, report: &str) -> Option<String> {
+    fn read(&self, report: &str) -> Option<String> {
         (self.describe)(&self.header.captures(report)?, report).filter(|it| !it.is_empty())
     }
 }
+
+impl Report<'_> {
+    pub(super) fn severity(&self) -> Severity {
+        self.format.severity
+    }
+
+    pub(super) fn first_line(&self) -> &str {
+        first_lines(self.with_whole_first_line, 1)
+    }
+
+    /// Returns how many lines it takes to get the signature. They have the message and its frames.
+    pub(super) fn lines_of_signature(&self) -> usize {
+        let counts = Vec::from_iter(0..self.text.lines().count());
+        counts.partition_point(|count| {
+            self.format.read(first_lines(self.text, *count)).as_ref() != Some(&self.what)
+        })
+    }
+}
+
+/// The backtrace that a signal handler of the program prints.
+pub(super) static SIGNAL_HANDLER: LazyLock<Format> = LazyLock::new(|| Format {
+    severity: Severity::Fatal,
+    header: pattern!(SIGNAL),
+    describe: signal_handler,
+});
 
 /// The most specific come first: a failed assertion may be followed by the report of its abort.
 pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
@@ -62,7 +122,7 @@ pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
         format(Failure, pattern!(r"^WARNING: DATA RACE$"), go),
         format(Uncaught, pattern!(format!(r#"^Exception in thread ".*" {JAVA_EXCEPTION}"#)), java),
         format(Uncaught, pattern!(ERLANG_REPORT), erlang),
-        format(Fatal, pattern!(SIGNAL), signal_handler),
+        *SIGNAL_HANDLER,
         format(Exception, pattern!(r"Traceback \(most recent call last\):$"), python),
         format(Exception, pattern!(format!("^{JAVA_EXCEPTION}")), java),
         format(Exception, pattern!(r"^(\w*(?:Error|Exception))(?: \[\w+\])?(?:: (.*))?$"), node),
@@ -88,16 +148,6 @@ const ERLANG_REPORT: &str = r#"(?x)
 /// A line with which the signal handler of a C program may begin its backtrace.
 const SIGNAL: &str =
     r"(?i-u)segmentation fault|sig(?:segv|abrt|bus|fpe|ill)|signal:? \d|assert|guru meditation";
-
-/// Whether a text has an exception with which no program exits on purpose: a failed assertion, or
-/// a JVM without memory or stack.
-pub(super) fn has_fatal_exception(text: &str) -> bool {
-    let header = pattern!(
-        r#"(?x) ^(?:Exception\ in\ thread\ ".*"\ |Exception:\ |Caused\ by:\ |\ +\|\ )?
-                (?:java\.lang\.)?(?:AssertionError|OutOfMemoryError|StackOverflowError)\b"#
-    );
-    header.is_match(text)
-}
 
 fn whole_message(header: &Captures<'_>, _: &str) -> Option<String> {
     Some(message(&header[0]))
@@ -147,7 +197,18 @@ fn signal_handler(_: &Captures<'_>, report: &str) -> Option<String> {
     // Redis and its forks have their own `assert`.
     let failed = pattern!("'(.*)' is not true$").captures(between);
     let what = failed.map(|failed| assertion(&failed[1], "")).unwrap_or_default();
-    Some(frames.below_handler().signature(&what))
+    let frames = backtrace_after(first_frame, report).unwrap_or_else(|| frames.below_handler());
+    Some(frames.signature(&what))
+}
+
+/// Redis prints the frame that crashed by itself, and then the backtrace of each thread. Returns
+/// the one that has this frame again, from there on.
+fn backtrace_after(frame: Match<'_>, report: &str) -> Option<Frames> {
+    let later = report[frame.end()..].strip_prefix("\n\n")?;
+    if !native_frames(frame.as_str())?.names_a_function() {
+        return None;
+    }
+    native_frames(&later[later.find(frame.as_str())?..])
 }
 
 /// Frames as debuggers and sanitizers print them, or as `backtrace_symbols` does.

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
+use checker::report::BEFORE_CALLER;
 use regex::Regex;
 
-use super::first_lines;
+use super::final_log::first_lines;
 
 /// How many frames distinguish a crash, as in ClusterFuzz.
 const FRAMES_MAX: usize = 3;
@@ -124,7 +125,7 @@ impl Frames {
         }
         names.dedup();
         names.truncate(FRAMES_MAX);
-        match names.join(" < ") {
+        match names.join(BEFORE_CALLER) {
             frames if frames.is_empty() => what.into(),
             frames => format!("{what} in {frames}").trim_start().into(),
         }

@@ -14,18 +14,31 @@ fn samples() -> BTreeMap<String, String> {
     paths.map(|path| (name(&path), std::fs::read_to_string(&path).unwrap())).collect()
 }
 
+/// Reads a log that was printed to standard error. `age` has the number of a line.
+fn find(log: &str, end: &ProcessEnd, age: &dyn Fn(usize) -> Duration) -> Crash {
+    let lines = log.lines().zip(1..);
+    let errors = lines.map(|(line, number)| Printed { text: line.into(), age: age(number) });
+    Crash::find(log, Outputs { errors: errors.collect(), output: Vec::new() }, end, age)
+}
+
 /// Returns the signature of a log that was printed so many seconds before the end.
 fn signature(log: &str, end: &ProcessEnd, seconds: u64) -> Option<String> {
-    name_of(Crash::find(log, "", end, &|_| Duration::from_secs(seconds)))
+    name_of(find(log, end, &|_| Duration::from_secs(seconds)))
 }
 
 /// Leaves out the position of a panic, which alone has numbers.
 fn name_of(crash: Crash) -> Option<String> {
-    crash.report.map(|report| report.what).or(crash.detail)
+    crash.what.or(crash.detail)
 }
 
 fn crash(log: &str) -> Crash {
-    Crash::find(log, "", &EXIT, &|_| Duration::ZERO)
+    find(log, &EXIT, &|_| Duration::ZERO)
+}
+
+/// Reads a log whose first part was printed a second before the rest.
+fn crash_after_pause(earlier: &str, later: &str) -> Crash {
+    let age = |line| Duration::from_secs((line <= earlier.lines().count()).into());
+    find(&format!("{earlier}{later}"), &EXIT, &age)
 }
 
 #[test]
@@ -39,8 +52,9 @@ fn each_sample_has_a_signature_of_its_own() {
     }
     insta::assert_snapshot!(table);
     assert_eq!(distinct.len(), samples().len());
-    // Only a failed `CHECK` has a number, which is its line.
-    let mut others = distinct.iter().filter(|it| !it.contains("Check failed"));
+    // Only a failed `CHECK` and the position of a panic have a number, which is the line.
+    let mut others =
+        distinct.iter().filter(|it| !it.contains("Check failed") && !it.contains(".rs:"));
     assert!(others.all(|it| !it.contains(|c: char| c.is_ascii_digit() || c == '#')));
 }
 
@@ -48,14 +62,14 @@ fn each_sample_has_a_signature_of_its_own() {
 fn numbers_earlier_lines_and_lines_of_other_threads_change_no_signature() {
     let handled = "Traceback (most recent call last):\n  File \"a.py\", line 1, in send\n\
                    BrokenPipeError: 32\nassertions: on\nplugins: html-sanitizer\n";
-    for (name, log) in samples() {
+    for (name, log) in samples().into_iter().filter(|(name, _)| !name.starts_with("hook")) {
         let mut lines = Vec::from_iter(log.lines());
         lines.insert(lines.len().min(12), "INFO served 7 requests");
         let noisy = format!("{handled}{}\nINFO bye\n", lines.join("\n").replace('5', "87"));
         // A Python traceback takes precedence over these, unless it is too old.
         let is_later_format = name.starts_with("node") || name.starts_with("glog");
         let age = |line| Duration::from_secs(if line < 6 && is_later_format { 5 } else { 0 });
-        let found = name_of(Crash::find(&noisy, "", &EXIT, &age));
+        let found = name_of(find(&noisy, &EXIT, &age));
         assert_eq!(found, signature(&log, &EXIT, 0), "{name}");
     }
 }
@@ -78,7 +92,7 @@ fn report_that_a_process_can_survive_names_only_an_exit_soon_after_it() {
 fn assertion_is_fatal_only_if_the_process_ends_at_once() {
     let is_fatal = |name: &str, seconds| {
         let age = |_| Duration::from_secs(seconds);
-        Crash::find(&samples()[name], "", &EXIT, &age).report.unwrap().is_fatal
+        find(&samples()[name], &EXIT, &age).is_fatal
     };
     assert!(is_fatal("c-append", 0) && !is_fatal("c-append", 3) && !is_fatal("python-key", 0));
 }
@@ -87,18 +101,28 @@ fn assertion_is_fatal_only_if_the_process_ends_at_once() {
 fn words_of_a_crash_in_ordinary_lines_are_no_report() {
     let log = "plugins: html-sanitizer\nhandling SIGSEGV\nfatal error: cannot open the log\n\
                panic: giving up\nError: no licence\njava.io.IOException: reset\nassertions: on\n";
-    assert!(crash(log).report.is_none());
+    assert_eq!((crash(log).what, crash(log).cause), (None, Some(EndCause::Deliberate)));
 }
 
 #[test]
-fn excerpt_begins_at_the_crash_message_and_keeps_the_end_of_the_log() {
-    let frames = String::from_iter((1..99).map(|number| format!("#{number} caller\n")));
-    let log = "asserting leadership\n".repeat(999)
-        + &format!("ready\n12:00 Segmentation fault\n#0 culprit\n{frames}");
-    let report = crash(&log).report.unwrap();
-    assert_eq!(report.what, "in culprit < caller");
-    assert_eq!(report.lines[..2], ["12:00 Segmentation fault", "#0 culprit"]);
-    assert_eq!((report.lines.len(), report.lines[50].as_str()), (51, "#98 caller"));
+fn quote_has_the_message_and_the_frames_and_not_the_end_of_the_log() {
+    for (name, log) in samples() {
+        let crash = crash(&format!("12:00:01 ready\n{log}"));
+        // A finding shows the first and the last five lines of a longer quote.
+        let mut shown = crash.quote.clone();
+        if shown.len() > SHORT_QUOTE_LINES {
+            shown.drain(5..shown.len() - 5);
+        }
+        let shown = shown.join("\n");
+        assert!(!shown.is_empty() && !shown.contains("ready"), "{name}");
+
+        let frames = crash.what.unwrap_or_default();
+        let frames = frames.rsplit_once(" in ").map_or("", |(_, frames)| frames);
+        let innermost = frames.split(" < ").next().unwrap();
+        let function = innermost.split(|it: char| !it.is_alphabetic()).rfind(|it| !it.is_empty());
+        assert!(shown.contains(function.unwrap_or_default()), "{name}: {shown}");
+    }
+    assert!(crash(&samples()["redis-segfault"]).quote.last().unwrap().contains("processCommand"));
 }
 
 #[test]
@@ -122,7 +146,7 @@ fn exit_without_a_report_is_named_by_its_last_line() {
         ("7:M 01 Jan 2027 12:00:07.1 # Bad file -- exiting", "…:M … Bad file exiting"),
         ("\x1b[31mError:\x1b[0m NoLeader\n\n-----", "Error: NoLeader"),
     ] {
-        let log = format!("ready\n{line}\n");
+        let log = format!("12:00:01 ready\n{line}\n");
         assert_eq!(crash(&log).detail.unwrap(), expected);
         assert_eq!(signature(&log, &EXIT, 60), None);
         assert_eq!(signature(&log, &ProcessEnd::Signaled(11), 0), None);
@@ -130,23 +154,86 @@ fn exit_without_a_report_is_named_by_its_last_line() {
 }
 
 #[test]
-fn failed_assertion_is_a_bug_and_an_ordinary_exception_is_none() {
-    let samples = samples();
-    for name in ["python-assert", "python-group", "java-assert", "java-recursion", "node-assert"] {
-        assert!(crash(&samples[name]).is_bug, "{name}");
-    }
-    for name in ["python-key", "java-uncaught", "node-throw", "node-lower-case"] {
-        assert!(!crash(&samples[name]).is_bug, "{name}");
+fn each_sample_has_its_cause_even_if_the_status_is_an_ordinary_exit() {
+    let memory_errors = "asan-null asan-read asan-recursion asan-send c-free c-handler glog-segv \
+        go-map go-nil java-segv python-segv redis-segfault tsan ubsan";
+    let exits = "erlang-boot erlang-process erlang-script erlang-server hook-eyre-append \
+        hook-eyre-vote java-cause java-uncaught node-lower-case node-reject node-throw python-key \
+        python-raise glog-append glog-vote";
+    for (name, log) in samples() {
+        let expected = if memory_errors.split(' ').any(|it| it == name) {
+            EndCause::MemoryError
+        } else if exits.split(' ').any(|it| it == name) {
+            EndCause::Deliberate
+        } else {
+            EndCause::Panic
+        };
+        assert_eq!(crash(&log).cause, Some(expected), "{name}");
     }
 }
 
 #[test]
-fn last_line_of_each_output_counts_unless_it_is_routine_or_a_frame() {
-    let detail = |log, error| Crash::find(log, error, &EXIT, &|_| Duration::ZERO).detail;
-    assert_eq!(detail("no vote\nlistening\n", "no vote").unwrap(), "no vote / listening");
-    assert_eq!(detail("GET /1\nGET /2\nno vote\n", "GET /2").unwrap(), "no vote");
-    assert_eq!(detail("GET /1\nGET /2\n", "GET /2"), None);
+fn exit_code_101_is_a_panic_whatever_a_hook_has_printed() {
+    let crash = find(&samples()["hook-eyre-vote"], &ProcessEnd::Exited(101), &|_| Duration::ZERO);
+    assert_eq!(crash.cause, Some(EndCause::Panic));
+}
+
+#[test]
+fn handled_signal_is_a_memory_error_only_if_it_is_sigsegv_or_sigfpe() {
+    let frames = "#0  0x401000 in on_signal+1c\n#1  0x401040 in store_append+1c\n";
+    for (log, expected) in [
+        (format!("received signal 11\n{frames}"), EndCause::MemoryError),
+        (format!("caught SIGFPE\n{frames}"), EndCause::MemoryError),
+        ("fatal: Segmentation fault\n".into(), EndCause::MemoryError),
+        (format!("handling SIGSEGV\nreceived signal 6\n{frames}"), EndCause::Panic),
+    ] {
+        assert_eq!(crash(&log).cause, Some(expected), "{log}");
+    }
+}
+
+#[test]
+fn assertion_was_handled_if_the_process_prints_something_new_after_a_pause() {
+    let samples = samples();
+    for name in ["python-assert", "node-assert", "hook-node-append"] {
+        let log = format!("GET /1\n{}", samples[name]);
+        let cause = |later| crash_after_pause(&log, later).cause.unwrap();
+        assert_eq!(cause("the database is gone\n"), EndCause::Deliberate, "{name}");
+        assert_eq!([cause(""), cause("GET /2\n")], [EndCause::Panic; 2], "{name}");
+        assert_eq!(crash(&(log + "shutting down\n")).cause, Some(EndCause::Panic), "{name}");
+    }
+    let of_thread = format!("Exception in thread Thread-1:\n{}", samples["python-assert"]);
+    for uncaught in [&of_thread, &samples["java-assert"]] {
+        assert_eq!(crash_after_pause(uncaught, "a worker died\n").cause, Some(EndCause::Panic));
+    }
+}
+
+#[test]
+fn last_line_of_each_output_counts_in_any_order_unless_it_is_routine() {
+    let detail = |errors: &str, output: &str| {
+        let [first, second] = [[errors, output], [output, errors]].map(|log| {
+            let printed = |text: &str| {
+                text.lines()
+                    .map(|line| Printed { text: line.into(), age: Duration::ZERO })
+                    .collect()
+            };
+            let outputs = Outputs { errors: printed(errors), output: printed(output) };
+            Crash::find(&log.concat(), outputs, &EXIT, &|_| Duration::ZERO).detail
+        });
+        assert_eq!(first, second);
+        first
+    };
+    assert_eq!(detail("no vote\n", "starting\nlistening\n").unwrap(), "no vote / listening");
+    assert_eq!(detail("GET /1\nGET /2\n", "no vote\n").unwrap(), "no vote");
+    assert_eq!(detail("GET /1\nGET /2\n", ""), None);
+}
+
+#[test]
+fn last_message_has_the_lines_that_were_written_together() {
+    let detail = |earlier, later| crash_after_pause(earlier, later).detail.unwrap();
+    assert_eq!(detail("ready\n", "no vote\nPlease report\n"), "no vote ↵ Please report");
+    assert_eq!(detail("", "12:00:01 ready\n12:00:01 no vote\n"), "… no vote");
+    assert_eq!(detail("", "12:00:01 no vote\n  at main\n"), "… no vote ↵ at main");
     let zap =
         "no vote\nmain.main\n\t/a/main.go:7\nruntime.main\n\t/go/proc.go:250\nexit status 1\n";
-    assert_eq!(detail(zap, "exit status 1").unwrap(), "no vote");
+    assert_eq!(detail("", zap), "no vote");
 }

@@ -1,0 +1,60 @@
+//! The last lines of each output of a process. Its log mixes both, in an order that is chance.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Instant;
+
+use faultline_base::sanitize::secrets;
+
+use super::crash_report::{Outputs, Printed};
+
+/// Older lines are dropped. The last one is kept, however long it is.
+const BYTES_MAX: usize = 64 * 1024;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct RecentOutputs {
+    pub(super) errors: RecentOutput,
+    pub(super) output: RecentOutput,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct RecentOutput(Arc<Mutex<Lines>>);
+
+#[derive(Debug, Default)]
+struct Lines {
+    lines: VecDeque<(Instant, Vec<u8>)>,
+    bytes: usize,
+}
+
+impl RecentOutputs {
+    pub(super) fn read(&self) -> Outputs {
+        Outputs { errors: self.errors.read(), output: self.output.read() }
+    }
+}
+
+impl RecentOutput {
+    pub(super) fn add(&self, line: &[u8]) {
+        let mut recent = self.lock();
+        while recent.bytes > BYTES_MAX
+            && let Some((_, oldest)) = recent.lines.pop_front()
+        {
+            recent.bytes -= oldest.len();
+        }
+        recent.bytes += line.len();
+        recent.lines.push_back((Instant::now(), line.into()));
+    }
+
+    fn read(&self) -> Vec<Printed> {
+        let now = Instant::now();
+        let mut printed = Vec::new();
+        for (time, line) in &self.lock().lines {
+            let text = secrets::masked(&String::from_utf8_lossy(line)).trim_end().into();
+            printed.push(Printed { text, age: now - *time });
+        }
+        printed
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Lines> {
+        self.0.lock().expect("nothing panics with this lock")
+    }
+}

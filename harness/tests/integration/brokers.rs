@@ -73,3 +73,44 @@ fn job_that_a_live_worker_has_fetched_and_never_seen_is_stuck() {
     let careful = ["--set", "system.with.worker=careful"];
     check(&place, &[&run[..], &careful].concat(), 0, &["PASS"]);
 }
+
+const PARTITIONED_BROKER: &str = r#"
+with: { server: correct }
+node: { program: python3, arguments: ["{{ here }}/broker.py", "{{ with.server }}"] }
+ready: { tcp: { port: 8000 } }
+leader: none
+clients:
+  broker:
+    publish:
+      http: { method: POST, url: "http://{{ node.address }}:8000/publish", json: "{{ value }}" }
+      ok: status == 200
+    receive:
+      http: { method: POST, url: "http://{{ node.address }}:8000/receive", json: {} }
+      ok: status == 200
+      value: body
+    ack:
+      http: { method: POST, url: "http://{{ node.address }}:8000/ack", json: "{{ delivery }}" }
+      ok: status == 200
+"#;
+const ONE_QUEUE: &str = "
+system: { file: system.yaml, nodes: 1 }
+clients: { count: 4, rate: 60/s, timeout: 10s }
+workload: { kind: broker, keys: 1, delivery: exactly-once }
+duration: 4s
+expect: { redelivers_within: 2s }
+";
+
+#[test]
+fn messages_behind_a_forgotten_one_are_not_stuck_and_conceal_none_that_is() {
+    if !(installed("python3") && has_namespaces()) {
+        return;
+    }
+    let place = Place::new();
+    place.file("broker.py", include_str!("../programs/partitioned_broker.py"));
+    place.file("system.yaml", PARTITIONED_BROKER);
+    place.file("queue.yaml", ONE_QUEUE);
+    let run = ["run", "queue.yaml", "--seed", "1"];
+    check(&place, &run, 0, &["PASS"]);
+    let hiding = ["--set", "system.with.server=hiding"];
+    check(&place, &[&run[..], &hiding].concat(), 1, &["was stuck with a live consumer"]);
+}

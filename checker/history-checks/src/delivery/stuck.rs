@@ -12,7 +12,7 @@ use super::drain::Looks;
 use super::traffic::Traffic;
 
 /// Reports each acknowledged message that was first delivered to a new consumer, although the old
-/// ones had got a later message, and had then found its queue empty for `limit`.
+/// ones held no earlier message of its queue, and had found that queue empty for `limit`.
 pub(super) fn check(
     traffic: &Traffic<'_>,
     messages: &ByMessage<'_>,
@@ -21,7 +21,7 @@ pub(super) fn check(
 ) {
     let Some(replaced) = Note::ConsumersReplaced.lines(traffic.history).next() else { return };
     let empty = empty_before(traffic, replaced.time, limit);
-    let latest = latest_delivered(traffic, replaced.time);
+    let held = earliest_held(traffic, messages, replaced.time);
     for copies in messages.iter() {
         let queue = copies.message.queue as usize;
         let Some(looks) = &empty[queue] else { continue };
@@ -31,37 +31,47 @@ pub(super) fn check(
         };
         let is_acknowledged = traffic.operation(publish).outcome == Outcome::Ok;
         let came_late = traffic.receive(first).invoked > traffic.operation(looks.last).completed;
-        // An ordered queue may hold back all messages behind one that a consumer has forgotten.
-        let was_overtaken = traffic.operation(publish).completed < latest[queue];
-        if is_acknowledged && came_late && was_overtaken {
+        // A broker may hold a message back until an earlier one has been acknowledged.
+        let may_be_blocked = held[queue] < traffic.operation(publish).completed;
+        if is_acknowledged && came_late && !may_be_blocked {
             findings.add("stuck", || copies.stuck(publish, first, looks));
         }
     }
 }
 
-/// Returns for each queue the event at which the latest publish began whose message the old
-/// consumers got.
-fn latest_delivered(traffic: &Traffic<'_>, replaced: u64) -> Vec<u32> {
-    let mut latest = vec![0; traffic.queues.len()];
-    for delivery in &traffic.deliveries {
-        let message = &traffic.messages[delivery.message as usize];
-        if let Some(publish) = message.publish
-            && traffic.view(delivery.place).invoked_time() < replaced
-        {
-            let latest = &mut latest[message.queue as usize];
-            *latest = traffic.operation(publish).invoked.max(*latest);
+/// Returns for each queue the event at which the earliest publish began whose message the old
+/// consumers still held: they had got it, and it came again after they were closed. Their ack may
+/// have been lost, and the consumers of 570dc957 never sent one for a message that they forgot.
+fn earliest_held(traffic: &Traffic<'_>, messages: &ByMessage<'_>, replaced: u64) -> Vec<u32> {
+    let mut earliest = vec![NEVER; traffic.queues.len()];
+    for copies in messages.iter() {
+        let (Some(publish), &[first, .., last]) = (copies.message.publish, copies.deliveries)
+        else {
+            continue;
+        };
+        if asked_for(traffic, first) < replaced && asked_for(traffic, last) >= replaced {
+            let earliest = &mut earliest[copies.message.queue as usize];
+            *earliest = traffic.operation(publish).invoked.min(*earliest);
         }
     }
-    latest
+    earliest
+}
+
+/// Returns when the `receive` of a delivery began.
+fn asked_for(traffic: &Traffic<'_>, delivery: u32) -> u64 {
+    traffic.view(traffic.deliveries[delivery as usize].place).invoked_time()
 }
 
 /// Returns for each queue the last series of empty responses to the old consumers, if it lasted
-/// for `limit`. A delivery ends a series.
+/// for `limit`. A delivery ends a series, and so does an ack, which may release further messages.
 fn empty_before(traffic: &Traffic<'_>, replaced: u64, limit: u64) -> Vec<Option<Looks>> {
     let mut changed = vec![last_uncertainty(traffic, replaced); traffic.queues.len()];
-    for delivery in &traffic.deliveries {
-        let queue = traffic.messages[delivery.message as usize].queue as usize;
-        let time = traffic.view(delivery.place).completed_time().filter(|time| *time <= replaced);
+    let deliveries =
+        traffic.deliveries.iter().map(|it| (traffic.messages[it.message as usize].queue, it.place));
+    let replies = traffic.replies.iter().map(|it| (it.queue, it.place));
+    for (queue, place) in deliveries.chain(replies) {
+        let queue = queue as usize;
+        let time = traffic.view(place).completed_time().filter(|time| *time <= replaced);
         changed[queue] = changed[queue].max(time.unwrap_or_default());
     }
 

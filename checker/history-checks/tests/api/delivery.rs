@@ -403,11 +403,41 @@ fn message_that_comes_only_after_the_old_consumers_were_closed_is_stuck() {
     // One consumer asks first, and is slow to respond.
     let slow = format!("6 invoke receive; {empty} later; 6 ok receive null; {empty}");
     assert_eq!(verdict(["8", "7"], &slow).0, Verdict::Invalid);
-    // No later message has overtaken it.
-    assert_eq!(verdict(["7", "8"], &long).0, Verdict::Valid);
+    // The last message can be stuck, too.
+    assert_eq!(verdict(["7", "8"], &long).0, Verdict::Invalid);
 
     // The queue was empty for less than the limit, at all or since a receive of unknown outcome.
     assert_eq!(verdict(["8", "7"], &empty.repeat(2)).0, Verdict::Valid);
     let unknown = "4 invoke receive; 4 info receive;";
     assert_eq!(verdict(["8", "7"], &format!("{empty} later; {unknown} {empty}")).0, Verdict::Valid);
+}
+
+#[test]
+fn message_behind_one_that_the_old_consumers_held_is_not_stuck() {
+    // The old consumers get 9, and 7 without an ack. A new one gets 8.
+    let verdict = |published: [&str; 3], old_consumers: &str, new_consumers: &str| {
+        let text = format!(
+            r#"nemesis info phase {{"phase":"drive"}}; {}{}
+               nemesis info phase {{"phase":"final-reads"}}; {old_consumers}
+               nemesis info consumers-replaced; {new_consumers}{}"#,
+            published.map(|message| publish(1, message)).concat(),
+            receive(4, "[1,7]") + &receive(2, "[2,9]") + &ack(2, "2"),
+            receive(3, "[4,8]") + &ack(3, "4"),
+        );
+        evaluate(Guarantee::AtLeastOnce, &text).verdict
+    };
+    let empty = receive(2, "null");
+    let long = format!("{empty} later; {empty}");
+    let again = receive(3, "[3,7]") + &ack(3, "3");
+    // One ordered queue, and one partition of several.
+    assert_eq!(verdict(["9", "7", "8"], &long, &again), Verdict::Valid);
+    assert_eq!(verdict(["7", "8", "9"], &long, &again), Verdict::Valid);
+    // A later message is no reason to wait.
+    assert_eq!(verdict(["8", "7", "9"], &long, &again), Verdict::Invalid);
+
+    // After a late ack, the broker has its whole limit again. It may also lose that ack.
+    let settled = long.clone() + &ack(4, "1");
+    assert_eq!(verdict(["7", "8", "9"], &(settled.clone() + &empty), ""), Verdict::Valid);
+    assert_eq!(verdict(["7", "8", "9"], &(settled.clone() + &long), ""), Verdict::Invalid);
+    assert_eq!(verdict(["7", "8", "9"], &(settled + &long), &again), Verdict::Valid);
 }

@@ -4,8 +4,18 @@
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Consumer, Operation, SessionAction};
 use faultline_systems::Outcome;
+use serde_json::Value;
 
 use super::runner::ClientProcess;
+
+/// A delivery that a consumer has not acknowledged, although it lives on.
+pub(super) struct Forgotten {
+    message: i64,
+    /// The process that got it, and has done nothing since.
+    process: u64,
+    node: String,
+    ack: Operation,
+}
 
 impl ClientProcess {
     /// Performs an operation, and what a consumer does with the response.
@@ -24,6 +34,24 @@ impl ClientProcess {
             _ => {}
         }
         outcome
+    }
+
+    /// Acknowledges the forgotten deliveries that the broker has not repeated. Returns whether there
+    /// were any.
+    pub(super) async fn settle_forgotten(&mut self) -> bool {
+        let mut has_settled = false;
+        for Forgotten { message, process, node, ack } in std::mem::take(&mut self.forgotten) {
+            if self.undelivered.last_receiver(message) != Some(process) {
+                continue;
+            }
+            has_settled = true;
+            self.turn_to(Some(&node));
+            // Without a response, the connection that knew the other tags may be gone.
+            if self.perform_as(process, ack).await.event_type == EventType::Info {
+                break;
+            }
+        }
+        has_settled
     }
 
     /// Commits the last entry that a consumer got from each of its keys, and reads the offset back.
@@ -55,13 +83,22 @@ impl ClientProcess {
             return;
         }
         // A queue that was empty returned null.
-        match (consumer, outcome.value.get(0)) {
-            (Consumer::Acknowledges, Some(delivery)) => {
-                self.perform(Operation { key, action: Action::Ack(delivery.clone()) }).await;
-            }
-            (Consumer::Crashes, Some(_)) => self.crash(),
-            _ => {}
+        let Some(delivery) = outcome.value.get(0) else { return };
+        let ack = Operation { key, action: Action::Ack(delivery.clone()) };
+        match consumer {
+            Consumer::Acknowledges => _ = self.perform(ack).await,
+            Consumer::Forgets => self.forget(&outcome.value[1], ack),
+            Consumer::Crashes => self.crash(),
         }
+    }
+
+    /// Keeps an ack for the end of the run. Each connection may count its own tags, so the process
+    /// gets no further delivery: the tag of its ack then means this one.
+    fn forget(&mut self, message: &Value, ack: Operation) {
+        let Some(message) = message.as_i64() else { return };
+        let node = self.target().to_string();
+        let process = self.set_process_aside();
+        self.forgotten.push(Forgotten { message, process, node, ack });
     }
 }
 

@@ -7,6 +7,10 @@
 //! The drain has new clients, because a broker may keep a forgotten message for as long as its
 //! consumer lives. That would also free a message that a consumer has fetched and never passed on,
 //! so the old consumers stay until every message has been delivered once.
+//!
+//! Messages may wait behind a forgotten one, in an ordered queue or at a prefetch limit. The old
+//! consumers then acknowledge what they forgot. They do so only then, because a message that was
+//! acknowledged cannot show whether the broker would have delivered it again.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -69,6 +73,18 @@ impl Source {
     fn any(queue: usize) -> Self {
         Self { queue, node: None, must_be_asked: false }
     }
+
+    /// Lists those of a consumer of the run. It has a connection to each node that it has used,
+    /// which may have prefetched from any queue.
+    fn all_of(consumer: &ClientProcess, queues: usize) -> VecDeque<Self> {
+        let mut sources = VecDeque::new();
+        for node in consumer.used_nodes() {
+            for queue in 0..queues {
+                sources.push_back(Self { queue, node: Some(node.clone()), must_be_asked: true });
+            }
+        }
+        sources
+    }
 }
 
 impl ClientPool {
@@ -76,37 +92,39 @@ impl ClientPool {
     /// queues are drained without that. Then closes them.
     async fn await_first_deliveries(
         &self,
-        workload: &Workload,
-        leader: Option<&str>,
-        drain: Arc<Drain>,
+        new_drain: impl Fn() -> Arc<Drain>,
         stop: &CancellationToken,
     ) {
-        let consumers = std::mem::take(&mut *locked(&self.consumers));
+        let mut consumers = std::mem::take(&mut *locked(&self.consumers));
         if consumers.is_empty() || self.undelivered.is_empty() {
             return;
         }
-        let queues = 0..drain.queues.len();
-        let mut all = Vec::new();
-        for mut client in consumers {
-            // It has a connection to each node that it has used, which may have prefetched from any
-            // queue.
-            client.routing = Routing::Pinned;
-            let mut sources = VecDeque::new();
-            for node in client.used_nodes() {
-                let source =
-                    |queue| Source { queue, node: Some(node.clone()), must_be_asked: true };
-                sources.extend(queues.clone().map(source));
+        loop {
+            let drain = new_drain();
+            consumers = self.take_undelivered(consumers, &drain, stop).await;
+            if stop.is_cancelled() || drain.deadline.has_passed() || drain.has_unknown_take() {
+                return;
             }
-            all.push((client, sources));
+            // No drain forgets a message, so there are at most two rounds.
+            if self.undelivered.is_empty() || !settle_forgotten(&mut consumers).await {
+                break;
+            }
         }
-        // The old ones may get nothing more, if forgotten messages fill their prefetch limits.
-        all.push((
-            self.new_consumer(all.len(), workload, leader),
-            queues.map(Source::any).collect(),
-        ));
+        self.recorder.record(Line::note(Note::ConsumersReplaced, FaultLine::default()));
+    }
 
+    /// Lets consumers drain the queues, while any message has not been delivered. Returns them, so
+    /// that none is closed while another one still asks.
+    async fn take_undelivered(
+        &self,
+        consumers: Vec<ClientProcess>,
+        drain: &Arc<Drain>,
+        stop: &CancellationToken,
+    ) -> Vec<ClientProcess> {
         let mut draining = JoinSet::new();
-        for (mut client, sources) in all {
+        for mut client in consumers {
+            client.routing = Routing::Pinned;
+            let sources = Source::all_of(&client, drain.queues.len());
             let drain = drain.clone();
             let undelivered = self.undelivered.clone();
             let stop = stop.clone();
@@ -118,33 +136,13 @@ impl ClientPool {
                 client
             });
         }
-
-        // No consumer is closed while another one still asks.
-        let consumers = draining.join_all().await;
-        let has_asked_all =
-            !stop.is_cancelled() && !drain.deadline.has_passed() && !drain.has_unknown_take();
-        if has_asked_all {
-            self.recorder.record(Line::note(Note::ConsumersReplaced, FaultLine::default()));
-        }
-        drop(consumers);
+        draining.join_all().await
     }
 
     /// Closes the consumers of a run that has had no drain. The PID namespace of the run cannot end
     /// while their processes are unreaped.
     pub(crate) fn close_consumers(&self) {
         locked(&self.consumers).clear();
-    }
-
-    fn new_consumer(
-        &self,
-        index: usize,
-        workload: &Workload,
-        leader: Option<&str>,
-    ) -> ClientProcess {
-        let mut client = ClientProcess::new(self, index, workload, 0);
-        client.routing = Routing::Leader;
-        client.turn_to(leader);
-        client
     }
 
     /// Empties queues, given the operations that take an element of each. Returns the keys of those
@@ -156,21 +154,23 @@ impl ClientPool {
         takes: Vec<Operation>,
         stop: &CancellationToken,
     ) -> Vec<String> {
-        // The check allows for all slow time of the final reads, so both drains must wait for that.
+        // The check allows for all slow time of the final reads, so every drain must wait for that.
         let quiet_time = self.recorder.slow.deadline(workload.quiet_time());
         let new_drain = || {
             let deadline = self.recorder.slow.deadline(workload.drains_within());
             let progress = self.drain_progress.clone();
             Arc::new(Drain::new(takes.clone(), quiet_time.clone(), deadline, progress))
         };
-        self.await_first_deliveries(workload, leader, new_drain(), stop).await;
+        self.await_first_deliveries(&new_drain, stop).await;
 
         let drain = new_drain();
         let clients = (workload.clients.count as usize).min(CLIENTS_MAX);
         let queues = drain.queues.len();
         let mut draining = JoinSet::new();
         for index in 0..clients {
-            let mut client = self.new_consumer(index, workload, leader);
+            let mut client = ClientProcess::new(self, index, workload, 0);
+            client.routing = Routing::Leader;
+            client.turn_to(leader);
             // With few queues, several clients drain each.
             let is_own = |queue: &usize| {
                 if queues < clients { index % queues == *queue } else { queue % clients == index }
@@ -285,6 +285,15 @@ impl Queue {
         }
         is_ok
     }
+}
+
+/// Lets consumers acknowledge what they have forgotten. Returns whether there was anything.
+async fn settle_forgotten(consumers: &mut [ClientProcess]) -> bool {
+    let mut has_settled = false;
+    for consumer in consumers {
+        has_settled |= consumer.settle_forgotten().await;
+    }
+    has_settled
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -15,6 +15,7 @@ use faultline_systems::{Client, Ending, Outcome};
 use tokio::time::Instant;
 
 use super::acknowledged::Acknowledged;
+use super::consumer::Forgotten;
 use super::exchanges::Exchanges;
 use super::leases::Leases;
 use super::memory::Memory;
@@ -63,7 +64,9 @@ pub struct ClientProcess {
     pipelines: bool,
     /// Missing if the final reads wait for nothing.
     pub(super) acknowledged: Option<Arc<Acknowledged>>,
-    undelivered: Arc<Undelivered>,
+    pub(super) undelivered: Arc<Undelivered>,
+    /// The deliveries that it has not acknowledged on purpose, since it last crashed.
+    pub(super) forgotten: Vec<Forgotten>,
     exchanges: Arc<Exchanges>,
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
@@ -106,6 +109,7 @@ impl ClientProcess {
             pipelines: work.in_flight.is_some(),
             acknowledged: may_lag.then(|| pool.acknowledged.clone()),
             undelivered: pool.undelivered.clone(),
+            forgotten: Vec::new(),
             exchanges: pool.exchanges.clone(),
             nodes,
             random: stream(seed, &format!("routing {index}")),
@@ -130,6 +134,11 @@ impl ClientProcess {
     /// Lists the nodes that it has asked.
     pub(super) fn used_nodes(&self) -> Vec<String> {
         self.used.iter().map(|node| self.nodes[*node].clone()).collect()
+    }
+
+    /// Returns the node for the next attempt.
+    pub(super) fn target(&self) -> &str {
+        &self.nodes[self.target]
     }
 
     /// Makes a node the next one to be asked.
@@ -216,7 +225,7 @@ impl ClientProcess {
             self.leases.note(key, lease, outcome);
         }
         self.memory.learn(operation, outcome);
-        self.undelivered.note(operation, outcome);
+        self.undelivered.note(process, operation, outcome);
         if let Some(acknowledged) = &self.acknowledged {
             acknowledged.note(operation, outcome);
         }
@@ -293,7 +302,23 @@ impl ClientProcess {
     /// Loses all connections, and goes on as a new process.
     pub(super) fn crash(&mut self) {
         self.client.disconnect();
+        self.forgotten.clear();
         self.process = self.new_process();
+    }
+
+    /// Goes on as a new process, on the same connections. Returns the former process.
+    pub(super) fn set_process_aside(&mut self) -> u64 {
+        let former = self.process;
+        self.process = self.new_process();
+        former
+    }
+
+    /// Performs an operation as a process that was set aside.
+    pub(super) async fn perform_as(&mut self, process: u64, operation: Operation) -> Outcome {
+        let current = std::mem::replace(&mut self.process, process);
+        let outcome = self.perform(operation).await;
+        self.process = current;
+        outcome
     }
 
     /// Crashes, and records that as Jepsen does: as an operation that ends its process.

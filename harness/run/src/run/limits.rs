@@ -26,9 +26,9 @@ const SLACK: Duration = Duration::from_secs(30);
 pub(super) fn deadline(workload: &Workload) -> Duration {
     let recovery = recovery_limit(workload);
     let retrying = workload.clients.retry_for.unwrap_or_default();
-    // The old consumers of a broker drain it first, and then new ones.
+    // The old consumers of a broker drain it up to twice, and then new ones.
     let draining =
-        if workload.workload.has_queues() { 4 * workload.drains_within() } else { Duration::ZERO };
+        if workload.workload.has_queues() { 6 * workload.drains_within() } else { Duration::ZERO };
     settle_limit(workload)
         + PREPARE_LIMIT
         + system_file_allowance(workload)

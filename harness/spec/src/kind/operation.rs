@@ -85,7 +85,7 @@ pub enum Action {
 pub enum Consumer {
     /// Acknowledges it at once.
     Acknowledges,
-    /// Never acknowledges it, so that its time runs out.
+    /// Does not acknowledge it, so that its time runs out.
     Forgets,
     /// Loses its connections, as a program that crashes.
     Crashes,

@@ -94,9 +94,7 @@ impl MergeArguments {
         }
         let out = self.out("search");
         let mut archive = search::Archive::open(out, true).map_err(usage)?;
-        for part in &self.parts {
-            ok_or_record(archive.merge(part), &mut errors);
-        }
+        errors.extend(archive.merge_all(&self.parts).iter().map(|error| format!("{error:#}")));
 
         let mut summary = summarize(&archive, known).map_err(run_failed)?;
         for error in &errors {

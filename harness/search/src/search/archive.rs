@@ -31,9 +31,11 @@ impl Contents for State {
         }
         self.kept.extend(validated_directory(&line)?.map(PathBuf::from));
 
-        // Only a merge drops repeated lines, because it may add the same shard twice.
+        // Only a merge drops repeated lines, because it may add the same shard twice. It keeps
+        // headers and endings, which show whether one log continues another.
         let is_first_copy = self.lines.insert(sha256(&serde_json::to_vec(&line)?));
-        let is_new = is_first_copy || !self.is_merged;
+        let frames_log = matches!(line, Line::Search(_) | Line::End(_));
+        let is_new = is_first_copy || frames_log || !self.is_merged;
         if is_new {
             self.add(&line);
         }
@@ -71,7 +73,7 @@ impl Archive {
                     earlier.shard == header.shard,
                     "{name} has another shard: repeat its --shard"
                 );
-                self.state.endings.clear();
+                self.state.endings.reopen();
                 if let Some(difference) = header.difference(earlier) {
                     bail!(
                         "{name} has a search of another build, which differs in {difference}: \
@@ -101,14 +103,22 @@ impl Archive {
         removed.context("cannot remove the files of a run")
     }
 
+    /// Adds the results of other searches. Returns why some could not be added.
+    pub fn merge_all(&mut self, parts: &[PathBuf]) -> Vec<anyhow::Error> {
+        // The first example of a finding stands for it, and the first build for all. So the order
+        // is that of the paths, not that of the arguments.
+        let parts = BTreeSet::from_iter(parts);
+        parts.into_iter().filter_map(|part| self.merge(part).err()).collect()
+    }
+
     /// Adds the results of another search, with its runs.
-    pub fn merge(&mut self, other: &Path) -> anyhow::Result<()> {
+    pub(super) fn merge(&mut self, other: &Path) -> anyhow::Result<()> {
         ensure!(is_search(other), "{} has no search", other.display());
         self.state.is_merged = true;
-        self.append_all(other)?;
         if other.canonicalize()? == self.directory().canonicalize()? {
             return Ok(());
         }
+        self.append_all(other)?;
         kinds::merge(self.directory(), other).context("cannot merge the kinds of log lines")?;
         let mut runs = self.state.kept.iter().filter(|run| other.join(run).is_dir());
         runs.try_for_each(|run| copy_runs(&other.join(run), &self.directory().join(run)))

@@ -20,6 +20,7 @@ mod clients;
 mod confirming;
 mod crash_points;
 mod data_loss;
+mod endings;
 mod findings;
 mod gaps;
 mod job;

@@ -32,7 +32,7 @@ pub(super) enum Line {
 }
 
 /// How a shard ended, whatever it found.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Ending {
     pub(super) shard: Shard,
     pub(super) seconds: f64,

@@ -8,10 +8,11 @@ use checker::report::check_of;
 
 use super::catalog::Requests;
 use super::crash_points::CrashPoint;
+use super::endings::Endings;
 use super::findings::Findings;
 use super::needs::Needs;
 use super::record::{
-    Ending, Header, Line, Outcome, Played, Purpose, Record, Sighting, Suspicion, UnknownCause,
+    Header, Line, Outcome, Played, Purpose, Record, Sighting, Suspicion, UnknownCause,
 };
 use super::scenario::Family;
 use super::setup::{CLIENT, Setup};
@@ -34,8 +35,7 @@ pub struct State {
     pub(super) headers: Vec<Header>,
     /// Whether the results are expected to be those of all shards.
     pub(super) is_merged: bool,
-    /// The last ending of each shard that has ended, by the number of shards and its index.
-    pub(super) endings: BTreeMap<(u64, u64), Ending>,
+    pub(super) endings: Endings,
     pub(super) timing: Timing,
     /// How often each failover time was measured.
     pub(super) measured: BTreeMap<String, u64>,
@@ -156,16 +156,19 @@ pub(super) struct Tally {
 impl State {
     pub(super) fn add(&mut self, line: &Line) {
         match line {
-            Line::Search(header) => self.headers.push(*header.clone()),
+            Line::Search(header) => {
+                self.endings.begin_log(header);
+                if !self.headers.contains(header) {
+                    self.headers.push(*header.clone());
+                }
+            }
             Line::Scenarios(scenarios) => {
                 for (family, name) in scenarios {
                     self.register_scenario(*family, name);
                 }
             }
             Line::Run(record) => self.add_run(record),
-            Line::End(ending) => {
-                self.endings.insert((ending.shard.count, ending.shard.index), ending.clone());
-            }
+            Line::End(ending) => self.endings.add(ending),
         }
     }
 

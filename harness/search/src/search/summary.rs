@@ -300,7 +300,7 @@ fn suspicion(group: Group) -> Note {
 /// Returns what all shards have left out: the intersection of their lists, and the rare requests
 /// that any of them has seen.
 fn skipped(state: &State) -> BTreeSet<String> {
-    let each = state.endings.values().map(|ending| BTreeSet::from_iter(ending.skipped.clone()));
+    let each = state.endings.current().map(|ending| BTreeSet::from_iter(ending.skipped.clone()));
     let mut skipped = each.reduce(|all, next| &all & &next).unwrap_or_default();
     skipped.extend(super::gaps::rare_requests(state));
     skipped

@@ -169,12 +169,14 @@ fn why_unfinished(state: &State) -> Option<String> {
     for (count, index) in &begun {
         let shard =
             if *count > 1 { format!("shard {}/{count}: ", index + 1) } else { String::new() };
-        let why_unknown = match state.endings.get(&(*count, *index)) {
-            None => Some("the search has not ended"),
-            Some(ending) => ending.why_unknown.as_deref(),
-        };
-        if let Some(why_unknown) = why_unknown {
-            return Some(shard + why_unknown);
+        let mut endings = Vec::from_iter(state.endings.current());
+        endings.retain(|it| (it.shard.count, it.shard.index) == (*count, *index));
+        if endings.is_empty() {
+            return Some(shard + "the search has not ended");
+        }
+        // Of several searches of one shard, the worse outcome counts.
+        if let Some(why) = endings.iter().filter_map(|it| it.why_unknown.as_deref()).min() {
+            return Some(shard + why);
         }
     }
 
@@ -182,7 +184,7 @@ fn why_unfinished(state: &State) -> Option<String> {
         return None;
     }
     match missing_shards(&begun) {
-        // Of two searches of one shard, only the last ending was seen above.
+        // A search that was killed has no ending that would say so.
         0 => why_one_run_prevents_a_pass(state),
         missing => Some(format!("no results of {}", counted(missing, "shard"))),
     }

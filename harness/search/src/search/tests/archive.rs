@@ -1,8 +1,9 @@
 //! Directories of searches: resuming, merging, and what is refused.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
+use proptest::prelude::*;
 
 use super::{record, workload};
 use crate::campaign::Known;
@@ -84,6 +85,88 @@ fn merge_with_another_search_of_the_shard_keeps_a_possible_violation() {
         parts.iter().for_each(|part| archive.merge(&at(part)).unwrap());
         let summary = Summary::of(&archive, &Known::default());
         assert_eq!((summary.exit_code, &*summary.conclusion), (ExitCode::Undecided, "n1 exited"));
+    }
+}
+
+/// A copy of a search, which was taken after some of its endings.
+#[derive(Clone, Debug)]
+struct Part {
+    search: usize,
+    endings: usize,
+}
+
+/// Writes a copy of a search. `doubts` says which endings of that search are unknown.
+fn write_part(directory: &Path, part: &Part, doubts: &[bool]) {
+    let mut archive = Archive::open(directory, false).unwrap();
+    let header = Header { seed: part.search as u64, ..header("1/1", "a") };
+    let shard = header.shard;
+    archive.claim(header).unwrap();
+    archive.append(&Line::Run(Box::new(record(Purpose::Baseline, &workload(&[]), &[])))).unwrap();
+    for (is_unknown, seconds) in doubts[..part.endings].iter().zip(1..) {
+        let why_unknown = is_unknown.then(|| format!("search {} proved too little", part.search));
+        let ending = Ending { shard, seconds: f64::from(seconds), why_unknown, skipped: vec![] };
+        archive.append(&Line::End(ending)).unwrap();
+    }
+}
+
+/// Returns the worst of the latest endings of the searches.
+fn expected_code(parts: &[Part], doubts: &[[bool; 2]]) -> ExitCode {
+    let mut latest = Vec::new();
+    for (search, doubts) in doubts.iter().enumerate() {
+        let copies = parts.iter().filter(|part| part.search == search);
+        let endings = copies.map(|part| part.endings).max().unwrap_or(0);
+        latest.extend(doubts[..endings].last().copied());
+    }
+    if latest.is_empty() || latest.contains(&true) { ExitCode::Undecided } else { ExitCode::Valid }
+}
+
+fn permutations(items: &[PathBuf]) -> Vec<Vec<PathBuf>> {
+    let Some((first, rest)) = items.split_first() else { return vec![Vec::new()] };
+    let mut all = Vec::new();
+    for others in permutations(rest) {
+        for place in 0..=others.len() {
+            let mut order = others.clone();
+            order.insert(place, first.clone());
+            all.push(order);
+        }
+    }
+    all
+}
+
+/// Executes one merge for each list of parts, all into one new directory.
+fn merged<'a>(merges: impl IntoIterator<Item = &'a [PathBuf]>) -> Summary {
+    let out = tempfile::tempdir().unwrap();
+    let mut summary = None;
+    for parts in merges {
+        let mut archive = Archive::open(out.path(), true).unwrap();
+        assert!(archive.merge_all(parts).is_empty());
+        summary = Some(Summary::of(&archive, &Known::default()));
+    }
+    summary.unwrap()
+}
+
+fn parts() -> impl Strategy<Value = Vec<Part>> {
+    let part = (0..3_usize, 0..=2_usize).prop_map(|(search, endings)| Part { search, endings });
+    prop::collection::vec(part, 2..=4)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+
+    #[test]
+    fn no_order_of_a_merge_matters(parts in parts(), doubts: [[bool; 2]; 3]) {
+        let place = tempfile::tempdir().unwrap();
+        let paths = Vec::from_iter((0..parts.len()).map(|it| place.path().join(it.to_string())));
+        for (path, part) in paths.iter().zip(&parts) {
+            write_part(path, part, &doubts[part.search]);
+        }
+
+        let first = merged([&paths[..]]);
+        prop_assert_eq!(first.exit_code, expected_code(&parts, &doubts));
+        for order in permutations(&paths) {
+            prop_assert_eq!(format!("{:?}", merged([&order[..]])), format!("{first:?}"));
+            prop_assert_eq!(&merged(order.chunks(1)).conclusion, &first.conclusion);
+        }
     }
 }
 

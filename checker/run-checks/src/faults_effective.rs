@@ -43,7 +43,15 @@ pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
     let mut report = confirm(history, rules);
     report.attachments.damaged_files = damaged_files(history);
     report.attachments.never_injected = never_injected(history);
+    report.attachments.unknown_outcomes = unknown_outcomes(history);
     report
+}
+
+/// Returns the faults whose hook may or may not have taken effect.
+fn unknown_outcomes(history: &History) -> BTreeSet<String> {
+    let lines = history.nemesis().iter();
+    let unknown = lines.filter(|it| FaultLine::of(it).outcome_unknown() == Some(true));
+    unknown.filter_map(|event| event.fault.clone()).collect()
 }
 
 /// Returns the faults of `one_of` that each rule never injected.
@@ -94,9 +102,11 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     let mut doubts: Vec<_> = vacuous.iter().map(without_effect).collect();
     // A schedule is there to have an effect, but a test may assert that its fault has none.
     let waived = waived(history);
+    let unknown = unknown_outcomes(history);
     let all_missed = missed.len() == faults.len();
     if all_missed && missed.iter().any(|fault| !waived.contains(&*fault.id)) {
-        doubts.push("no fault had an effect".into());
+        let had = if unknown.is_empty() { "had" } else { "is known to have had" };
+        doubts.push(format!("no fault {had} an effect"));
     }
     doubts.extend(unclean(history));
 
@@ -125,11 +135,14 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
             format!("{} with effect, {}", counted(count, "fault"), healed(history, count))
         }
     };
+    let (possible, missed): (Vec<_>, Vec<_>) =
+        missed.into_iter().partition(|fault| unknown.contains(&fault.id));
     if !missed.is_empty() {
         let missed: Vec<_> = missed.iter().map(without_effect).collect();
         detail += &format!("; without effect: {}", listed(missed, ", "));
     }
-    for more in [affected, remarks(history), warnings(history)] {
+    let possible = possible.iter().map(without_effect).collect();
+    for more in [possible, affected, remarks(history), warnings(history)] {
         if !more.is_empty() {
             detail += &format!("; {}", listed(more, "; "));
         }

@@ -53,6 +53,12 @@ impl RunVerdict {
         self.checks.iter().find(|check| check.name == name)
     }
 
+    /// Whether a fault has certainly had no effect. A hook without a response may have had one.
+    pub fn is_without_effect(&self, fault: &FaultReport) -> bool {
+        let mut unknown = self.checks.iter().map(|check| &check.attachments.unknown_outcomes);
+        !fault.effective && !unknown.any(|faults| faults.contains(&fault.id))
+    }
+
     /// Lists the reports of the checks that the workload leaves out.
     pub fn skipped(&self) -> impl Iterator<Item = &Report> {
         self.checks.iter().flat_map(|check| &check.attachments.skipped)

@@ -73,6 +73,9 @@ fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport
     let error = end.and_then(|end| end.error.clone());
     let effect = match (end, error) {
         (None, _) => "truncated: the history ends before the fault does".to_string(),
+        (Some(end), Some(error)) if FaultLine::of(end).outcome_unknown() == Some(true) => {
+            format!("outcome unknown: {error}")
+        }
         (Some(_), Some(error)) => format!("not applied: {error}"),
         (Some(end), None) => FaultLine::of(end).effect().unwrap_or_default().into(),
     };
@@ -80,7 +83,7 @@ fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport
         id: plan.fault.clone().unwrap_or_default(),
         kind: kind.cloned().unwrap_or_else(|| plan.f.clone()),
         action: action.map_or_else(|| in_words(&plan.value), Into::into),
-        began: done.map(|event| event.time),
+        began: done.map(|event| FaultLine::of(event).began_ns().unwrap_or(event.time)),
         ended: end.map(|event| event.time),
         effective: end.is_some_and(|end| FaultLine::of(end).effective() == Some(true)),
         effect,

@@ -36,6 +36,7 @@ pub(crate) struct IncidentRow<'a> {
     /// Whether that is a loss which a read showed only after further incidents.
     may_be_later: bool,
     faults: Vec<&'a FaultReport>,
+    verdict: &'a RunVerdict,
 }
 
 impl<'a> Story<'a> {
@@ -78,6 +79,7 @@ impl<'a> Story<'a> {
                 .get(number)
                 .is_some_and(|next| Some(next.began) <= loss_shown),
             faults: incident.faults.iter().filter_map(|id| by_id.get(id).copied()).collect(),
+            verdict,
         };
         Self { incidents: (1..).zip(&verdict.incidents).map(row).collect(), entries }
     }
@@ -262,7 +264,7 @@ impl IncidentRow<'_> {
         if could_recover && recovered.is_none() && !degraded {
             remarks.push("no recovery".into());
         }
-        if has_faults && self.faults.iter().all(|fault| !fault.effective) {
+        if has_faults && self.faults.iter().all(|fault| self.verdict.is_without_effect(fault)) {
             remarks.push("no effect".into());
         }
         remarks.join("; ")

@@ -21,4 +21,6 @@ pub use self::launch::{Launch, NodeStart, Program, RestartPolicy, Stop};
 pub use self::outcome::{Ending, Outcome};
 pub use self::setup::Setup;
 pub use self::status::{KnownLeader, LogEnds, Members, ReadCounts, StateDigest, Status};
-pub use self::system::{MemberChange, Monitor, Operator, Refusal, Roster, SetupError, System};
+pub use self::system::{
+    HookFailure, MemberChange, Monitor, Operator, Refusal, Roster, SetupError, System,
+};

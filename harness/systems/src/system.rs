@@ -190,9 +190,9 @@ pub trait System: Debug + Send + Sync {
     }
 
     /// Executes an action of the system file on a node. Returns the response as evidence, or why
-    /// it was not done.
-    async fn hook(&self, name: &str, _node: &str) -> Result<String, String> {
-        Err(format!("there is no hook `{name}`"))
+    /// there is none.
+    async fn hook(&self, name: &str, _node: &str) -> Result<String, HookFailure> {
+        Err(HookFailure::NotApplied(format!("there is no hook `{name}`")))
     }
 
     /// Asks a node to add another to the members, or to remove it. Returns the response as
@@ -274,6 +274,17 @@ pub enum Refusal {
     /// A retry may succeed.
     #[error("{0}")]
     NotNow(String),
+}
+
+/// Why a hook did not succeed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum HookFailure {
+    /// It was not sent, or the response says that it failed.
+    #[error("{0}")]
+    NotApplied(String),
+    /// It was sent and got no response, so it may have taken effect.
+    #[error("{0}")]
+    OutcomeUnknown(String),
 }
 
 /// A change of one member.

@@ -192,6 +192,13 @@ fn command_without_effect_proves_nothing() {
 }
 
 #[test]
+fn command_that_exceeds_its_limit_has_an_unknown_outcome() {
+    let Some(servers) = Servers::start() else { return };
+    servers.replace_hooks("pause: { begin: [sleep, '600'], end: ['true'], within: 2s }");
+    servers.run_with(PAUSE, 3, &["outcome unknown: pause: db-2: "]);
+}
+
+#[test]
 fn command_that_fails_to_end_a_fault_is_blamed_instead_of_the_node() {
     let Some(servers) = Servers::start() else { return };
     servers.replace_hooks("pause: { begin: ['true'], end: ['false'] }");

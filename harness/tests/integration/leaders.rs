@@ -138,3 +138,22 @@ fn leader_that_returns_after_a_kill_is_recorded_again() {
     let leaders = lines.filter(|line| line["f"] == "leader").map(|line| line["node"].clone());
     assert_eq!(Vec::from_iter(leaders), ["n2", "n1", "n2"], "{history}");
 }
+
+#[test]
+fn hook_that_may_have_run_is_reported_and_scheduled_for_a_replay() {
+    let Some(place) = cluster(PROBE) else { return };
+    let hooks = "  slow: { command: [sleep, '600'] }\n  \
+        partial: { command: [test, '{{ node.name }}', '!=', n2] }\n  promote:";
+    place.file("system.yaml", &place.read("system.yaml").replace("  promote:", hooks));
+    for (hook, is_possible) in
+        [("slow, node: n1", true), ("partial, node: all", true), ("partial, node: n2", false)]
+    {
+        let faults = format!("[{{ at: 500ms, for: 1ms, all_of: [hook: {{ name: {hook} }}] }}]");
+        place.file("w.yaml", &workload("leader", "read: 1, write: 1", &faults));
+        let output = check(&place, &["run", "w.yaml", "--full"], 3, &[]);
+        assert_eq!(output.contains("outcome unknown"), is_possible, "{output}");
+        assert_eq!(output.contains("not applied"), !is_possible, "{output}");
+        assert_eq!(output.contains("WITHOUT EFFECT"), !is_possible, "{output}");
+        assert_eq!(place.read("runs/latest/schedule.jsonl").contains("hook"), is_possible);
+    }
+}

@@ -74,6 +74,8 @@ pub struct Attachments {
     pub allowed_errors: Vec<String>,
     /// Of `faults-effective`, if it is unknown: the first hook that failed, or its command.
     pub failed_hook: Option<String>,
+    /// Of `faults-effective`: the ids of the faults whose hook may or may not have taken effect.
+    pub unknown_outcomes: BTreeSet<String>,
     /// Of `evidence`: whether the system file may be why the run is unknown.
     pub doubts_system_file: bool,
     /// Of `faults-effective`: the files that each power loss damaged, in words, by fault id.

@@ -22,6 +22,7 @@ const LOGGED_CRASHES: &str = "logged_crashes";
 const FORMER_FINGERPRINTS: &str = "former_fingerprints";
 const ALLOWED_ERRORS: &str = "allowed_errors";
 const FAILED_HOOK: &str = "failed_hook";
+const UNKNOWN_OUTCOMES: &str = "unknown_outcomes";
 const DOUBTS_SYSTEM_FILE: &str = "doubts_system_file";
 const DAMAGED_FILES: &str = "damaged_files";
 const NEVER_INJECTED: &str = "never_injected";
@@ -54,6 +55,7 @@ impl From<Report> for CheckReport {
             former_fingerprints,
             allowed_errors,
             failed_hook,
+            unknown_outcomes,
             doubts_system_file,
             damaged_files,
             never_injected,
@@ -76,6 +78,7 @@ impl From<Report> for CheckReport {
             (FORMER_FINGERPRINTS, !former_fingerprints.is_empty(), json!(former_fingerprints)),
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
             (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
+            (UNKNOWN_OUTCOMES, !unknown_outcomes.is_empty(), json!(unknown_outcomes)),
             (DOUBTS_SYSTEM_FILE, doubts_system_file, json!(true)),
             (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
             (NEVER_INJECTED, !never_injected.is_empty(), json!(never_injected)),
@@ -125,6 +128,7 @@ impl From<CheckReport> for Report {
                 former_fingerprints: take(&mut metrics, FORMER_FINGERPRINTS).unwrap_or_default(),
                 allowed_errors: take(&mut metrics, ALLOWED_ERRORS).unwrap_or_default(),
                 failed_hook: take(&mut metrics, FAILED_HOOK),
+                unknown_outcomes: take(&mut metrics, UNKNOWN_OUTCOMES).unwrap_or_default(),
                 doubts_system_file: metrics.remove(DOUBTS_SYSTEM_FILE).is_some(),
                 damaged_files: take(&mut metrics, DAMAGED_FILES).unwrap_or_default(),
                 never_injected: take(&mut metrics, NEVER_INJECTED).unwrap_or_default(),

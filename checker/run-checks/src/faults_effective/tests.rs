@@ -164,6 +164,23 @@ fn a_fault_that_was_not_applied_or_never_ended_is_without_effect() {
 }
 
 #[test]
+fn hook_of_unknown_outcome_is_active_since_it_was_sent_and_proves_nothing() {
+    let plan = stage(Stage::Plan, r#"{"hook":{"name":"erase"}}"#);
+    let mut done = stage(Stage::Done, r#"{"action":"erase n1","began_ns":2}"#);
+    done.time = 12;
+    let mut end = stage(Stage::End, r#"{"effective":false,"healed":true,"outcome_unknown":true}"#);
+    end.time = 12;
+    end.error = Some("timed out".into());
+    let history = of_nemesis(vec![plan, done, end]);
+
+    let report = check(&history, &[]);
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.contains("(erase n1): outcome unknown: timed out"), "{}", report.detail);
+    assert!(report.attachments.unknown_outcomes.contains("f1"));
+    assert_eq!(faults(&history)[0].began, Some(2));
+}
+
+#[test]
 fn a_run_without_faults_has_nothing_to_prove_here() {
     assert_eq!(check(&History::default(), &[]).verdict, Verdict::Valid);
 }

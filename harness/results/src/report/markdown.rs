@@ -163,7 +163,8 @@ pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
         text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";
         for fault in &run_verdict.faults {
             let when = span(fault.began, fault.ended);
-            let effect = if fault.effective { "" } else { "**without effect**: " };
+            let effect =
+                if run_verdict.is_without_effect(fault) { "**without effect**: " } else { "" };
             let action = markdown(&fault.action);
             let did = markdown(&fault.effect);
             let _ =

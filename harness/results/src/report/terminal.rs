@@ -96,10 +96,10 @@ const WORDS: [(&str, &str); 5] =
 fn faults(run_verdict: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);
     for fault in &run_verdict.faults {
-        let effect = if fault.effective {
-            fault.effect.clone()
-        } else {
+        let effect = if run_verdict.is_without_effect(fault) {
             format!("WITHOUT EFFECT: {}", fault.effect)
+        } else {
+            fault.effect.clone()
         };
         let when = span(fault.began, fault.ended);
         table.add_row([fault.id.clone(), fault.action.clone(), when, effect]);

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use self::watch::{LOOK_PAUSE, Looks, Watch};
 use super::effect::Effect;
-use super::hook::{HookError, failed_hook};
+use super::hook::{HookError, PossibleFault, failed_hook};
 use super::injection::{Injected, Injection};
 use super::operator::OperatorActions;
 use super::roles::Roles;
@@ -131,7 +131,9 @@ impl CommandPlan {
             let hook = fault.hook.clone();
             async move { commands.begin(&hook, &node, &others).await }
         });
+        let began = fault.recorder.now();
         let results = on_all(begins).await;
+        let may_be_active = results.iter().flatten().any(|begun| begun.run.may_have_succeeded());
 
         let mut failures = Vec::new();
         let mut first_failure = None;
@@ -163,7 +165,9 @@ impl CommandPlan {
             let ends = fault.affected.iter().filter_map(|affected| affected.end.as_ref());
             let failed = ends.filter(|end| !end.succeeded());
             failures.extend(failed.map(|end| format!("and {}", describe_run(end))));
-            bail!(HookError { message: format!("{}: {}", fault.hook, failures.join("; ")), hook });
+            let message = format!("{}: {}", fault.hook, failures.join("; "));
+            let possible = may_be_active.then_some(PossibleFault { action, began });
+            bail!(HookError { message, hook, possible });
         }
 
         fault.since = fault.recorder.now();

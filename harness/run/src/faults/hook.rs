@@ -1,9 +1,13 @@
 //! Executes actions of the system file. Evidence: the nodes' responses.
 
+use std::time::Duration;
+
+use anyhow::bail;
 use async_trait::async_trait;
 use checker::nemesis::{FaultLine, NodeLine};
 use faultline_spec::plan::{self, ClusterView};
 use faultline_spec::workload::Hook;
+use faultline_systems::HookFailure;
 
 use super::effect::Effect;
 use super::injection::{Injected, Injection, Request};
@@ -11,13 +15,25 @@ use super::operator::OperatorActions;
 use super::roles::Roles;
 use super::system::TestedSystem;
 
-/// A fault could not begin, because its hook failed.
+/// The hook of a fault has not succeeded on all of its nodes.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(super) struct HookError {
     pub(super) message: String,
     /// The first failure, as [`failed_hook`] records it.
     pub(super) hook: NodeLine,
+    /// None if the hook has certainly had no effect.
+    pub(super) possible: Option<PossibleFault>,
+}
+
+/// A fault that may have taken effect, although its hook has not succeeded. The hook got no
+/// response, or failed only on some nodes.
+#[derive(Debug)]
+pub(super) struct PossibleFault {
+    /// What was attempted, in words.
+    pub(super) action: String,
+    /// When the hook was sent, since the start of the run.
+    pub(super) began: Duration,
 }
 
 /// Records that a hook failed for a node. `what` names the hook or its command.
@@ -41,20 +57,31 @@ impl Request for Hook {
         roles: &Roles,
     ) -> anyhow::Result<Injection> {
         let nodes = plan::targets(&self.node, view)?;
+        let action = format!("{} {}", self.name, roles.describe_all(&nodes));
+        // The action may take effect long before its response.
+        let began = operator.recorder.now();
         let mut responses = Vec::new();
         for node in &nodes {
-            let response = operator.hook(&self.name, node).await;
-            let response = response.map_err(|why| HookError {
-                message: format!("{} on {node}: {why}", self.name),
-                hook: failed_hook(&format!("the hook `{}`", self.name), node, &why),
-            })?;
-            responses.push((node.clone(), response));
+            match operator.hook(&self.name, node).await {
+                Ok(response) => responses.push((node.clone(), response)),
+                Err(failure) => {
+                    let is_unknown = matches!(failure, HookFailure::OutcomeUnknown(_));
+                    let may_be_active = is_unknown || !responses.is_empty();
+                    let what = format!("the hook `{}`", self.name);
+                    bail!(HookError {
+                        message: format!("{} on {node}: {failure}", self.name),
+                        hook: failed_hook(&what, node, &failure.to_string()),
+                        possible: may_be_active.then_some(PossibleFault { action, began }),
+                    });
+                }
+            }
         }
-        let action = format!("{} {}", self.name, roles.describe_all(&nodes));
+
         let line =
             |(node, response): &(String, String)| NodeLine::new(node).detail("answer", response);
         let lines = responses.iter().map(line).collect();
-        Ok(Injection::on_nodes(action, lines, HookResponses { name: self.name.clone(), responses }))
+        let evidence = FaultLine::default().nodes(lines).began_ns(began);
+        Ok(Injection::new(action, evidence, HookResponses { name: self.name.clone(), responses }))
     }
 }
 

@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::disk_use::DiskUse;
 use super::dispatch::{self, Method};
 use super::effect::Effect;
+use super::hook::HookError;
 use super::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use super::last_heal::LastHeal;
 use super::lines::{self, note_late, plan};
@@ -363,13 +364,29 @@ impl FaultInjector {
                 Ok(action)
             }
             Err(error) => {
-                lines::not_applied(&self.system.recorder, &due.planned, &error, due.is_requested);
+                self.record_failure(&due, start, &error);
                 Err(format!("{error:#}"))
             }
         };
 
         self.changed();
         let _ = done.send(begun);
+    }
+
+    /// Records an injection that failed. If it may have taken effect, a replay needs it too.
+    fn record_failure(&mut self, due: &DueFault, start: Option<FaultStart>, error: &anyhow::Error) {
+        let recorder = &self.system.recorder;
+        let Some(failure @ HookError { possible: Some(fault), .. }) = error.downcast_ref() else {
+            lines::not_applied(recorder, &due.planned, error, due.is_requested);
+            return;
+        };
+        lines::outcome_unknown(recorder, due, fault, failure);
+
+        let Some(start) = start else { return };
+        self.schedule_log.began(due, start, &fault.action);
+        if !due.forever {
+            self.schedule_log.ended(&due.planned, self.schedule_log.progress());
+        }
     }
 
     /// Returns how the harness injects a fault itself, or None if an operator does.

@@ -9,8 +9,8 @@ use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Condition, PlannedFault};
 use serde_json::Value;
 
-use super::hook::HookError;
-use super::scheduler::{Remainder, Unmet};
+use super::hook::{HookError, PossibleFault};
+use super::scheduler::{DueFault, Remainder, Unmet};
 
 /// Why a fault is skipped at the end of a run.
 pub(super) const TOO_LATE: &str = "the run ended before its turn";
@@ -70,6 +70,31 @@ pub(super) fn not_applied(
     }
     let end = if is_requested { end.rejected(true) } else { end.rule(planned.rule.rule as u64) };
     record(recorder, planned, Stage::End, end, Some(format!("{why:#}")));
+}
+
+/// Records the start and the end of a fault whose hook may have taken effect.
+pub(super) fn outcome_unknown(
+    recorder: &Recorder,
+    due: &DueFault,
+    fault: &PossibleFault,
+    error: &HookError,
+) {
+    let done = FaultLine::default().action(&fault.action).began_ns(fault.began);
+    // The caller that requested the fault gets an error, and does not count on its effect.
+    let done = if due.is_requested {
+        done.optional(true)
+    } else {
+        done.rule(due.planned.rule.rule as u64)
+    };
+    record(recorder, &due.planned, Stage::Done, done, None);
+
+    let end = FaultLine::default()
+        .effective(false)
+        .healed(true)
+        .outcome_unknown(true)
+        .effect("outcome unknown")
+        .failed_hook(error.hook.clone());
+    record(recorder, &due.planned, Stage::End, end, Some(error.message.clone()));
 }
 
 /// Records one of the three lines of a fault.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use faultline_base::recorder::Recorder;
 use faultline_systems::system_file::FaultCommands;
-use faultline_systems::{Members as Known, Operator, Refusal, Roster, System};
+use faultline_systems::{HookFailure, Members as Known, Operator, Refusal, Roster, System};
 use tokio::time::Instant;
 
 use crate::observer::{Leader, Observer};
@@ -77,7 +77,7 @@ impl OperatorActions {
     }
 
     /// Executes an action of the system file on a node. Returns its response.
-    pub(super) async fn hook(&self, name: &str, node: &str) -> Result<String, String> {
+    pub(super) async fn hook(&self, name: &str, node: &str) -> Result<String, HookFailure> {
         self.system.hook(name, node).await
     }
 

@@ -314,7 +314,7 @@ impl Observed<'_> {
             faults
                 .iter()
                 .filter(|it| it.kind == *kind)
-                .all(|it| it.began.is_some() && !it.effective)
+                .all(|it| it.began.is_some() && self.run_verdict.is_without_effect(it))
         };
         faults.iter().map(|fault| fault.kind.clone()).filter(is_pointless).collect()
     }

@@ -32,6 +32,11 @@ impl HookRun {
         self.ran.as_ref().is_ok_and(Ran::succeeded)
     }
 
+    /// Whether the command succeeded, or was killed at its limit before it could say.
+    pub fn may_have_succeeded(&self) -> bool {
+        self.ran.as_ref().is_ok_and(|ran| ran.status.is_none_or(|status| status.success()))
+    }
+
     /// Says what became of the command.
     pub fn outcome(&self) -> String {
         self.ran.as_ref().map_or_else(Clone::clone, ToString::to_string)

@@ -67,11 +67,13 @@ pub use self::program::Launcher;
 pub(crate) use self::program::find_program;
 use self::readiness::{Readiness, probe_timeout};
 use self::request::Request;
-use self::requester::Requester;
+use self::requester::{NoResponse, Requester};
 pub use self::runbook::Runbook;
 pub use self::secrets::{Secret, sealed};
 use self::suite::InstalledSuite;
-use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
+use super::{
+    Client, HookFailure, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System,
+};
 use crate::SetupError;
 use crate::launch::{Program, RestartPolicy};
 
@@ -395,13 +397,16 @@ impl System for SystemFromFile {
         None
     }
 
-    async fn hook(&self, name: &str, node: &str) -> Result<String, String> {
+    async fn hook(&self, name: &str, node: &str) -> Result<String, HookFailure> {
         let Some(Hook::Request(hook)) = self.file.hooks.get(name) else {
-            return Err("the system file has no such hook".into());
+            return Err(HookFailure::NotApplied("the system file has no such hook".into()));
         };
         let scope = &self.context.scopes[node];
-        let response = self.requester().ask(&hook.request, scope, HOOK_LIMIT).await;
-        hook.rules.evaluate(&response.map_err(|error| error.to_string())?)
+        match self.requester().ask(&hook.request, scope, HOOK_LIMIT).await {
+            Ok(response) => hook.rules.evaluate(&response).map_err(HookFailure::NotApplied),
+            Err(error @ NoResponse::NotSent(_)) => Err(HookFailure::NotApplied(error.to_string())),
+            Err(error) => Err(HookFailure::OutcomeUnknown(error.to_string())),
+        }
     }
 
     async fn change_member(

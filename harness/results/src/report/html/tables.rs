@@ -130,7 +130,8 @@ pub(super) fn faults(run_verdict: &RunVerdict) -> String {
         return String::new();
     }
     let row = |fault: &FaultReport| {
-        let vacuous = if fault.effective { "" } else { "<b class=\"fail\">without effect</b>: " };
+        let is_vacuous = run_verdict.is_without_effect(fault);
+        let vacuous = if is_vacuous { "<b class=\"fail\">without effect</b>: " } else { "" };
         vec![
             escape(&fault.id),
             escape(&fault.action),

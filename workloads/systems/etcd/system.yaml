@@ -38,10 +38,15 @@ node:
   files:
     # No flag of 3.4 changes the 5,000 entries that a leader keeps before its snapshot. With this
     # file, etcd ignores all flags, so the file repeats them.
+    #
+    # The limit has three keys: up to 3.5.13, from 3.5.14, and from 3.6. Each version ignores those
+    # that it does not know, and reads keys in any case. 3.6 refuses the second beside the third,
+    # but only in lower case.
     snapshots.yaml: |
       snapshot-count: {{ with.snapshot_entries | default(0) }}
       SnapshotCatchUpEntries: {{ with.snapshot_entries | default(0) }}
-      snapshot-catchup-entries: {{ with.snapshot_entries | default(0) }}   # its name in 3.6
+      Experimental-Snapshot-Catch-Up-Entries: {{ with.snapshot_entries | default(0) }}
+      snapshot-catchup-entries: {{ with.snapshot_entries | default(0) }}
       name: {{ node.name }}
       data-dir: {{ node.data | tojson }}
       listen-peer-urls: http://{{ node.address }}:2380

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use faultline_spec::shipped::BuiltIn;
 use faultline_spec::yaml::Setting;
 use serde_json::Value;
 
@@ -33,6 +34,19 @@ fn catch_ups_and_file_operations_have_small_limits_and_random_combinations_have_
         }
         assert_eq!(limits(Family::Random), [None, Some(20)].into(), "{name}");
     }
+}
+
+#[test]
+fn limit_of_etcd_has_the_key_of_every_version_and_no_pair_that_is_refused() {
+    let text = BuiltIn::find("etcd").unwrap().text;
+    let second = "experimental-snapshot-catch-up-entries";
+    for key in ["snapshotcatchupentries", second, "snapshot-catchup-entries"] {
+        assert!(
+            text.to_lowercase().contains(&format!(" {key}: {{{{ with.snapshot_entries")),
+            "{key}"
+        );
+    }
+    assert!(!text.contains(second), "etcd 3.6 refuses this spelling beside its own key");
 }
 
 #[test]

@@ -36,7 +36,7 @@ mod tests {
         let hash = |name| sha256(BuiltIn::find(name).unwrap().text.as_bytes())[..8].to_string();
         assert_eq!(
             RELEASED.map(|(name, _)| hash(name)),
-            ["c50dc946", "05b415de", "e352ed9e", "bbd6b1b5", "dc482cfe", "0b48af81", "ef32572f"]
+            ["c50dc946", "c59e14fa", "e352ed9e", "bbd6b1b5", "dc482cfe", "0b48af81", "ef32572f"]
         );
     }
 

@@ -13,6 +13,12 @@ use serde_json::{Value, json};
 
 use crate::runner::{Build, Variant};
 
+/// The name of the input that is the text of a system file.
+const SYSTEM_FILE: &str = "the system file";
+/// Pairs of hashes that two releases gave to one build of a built-in system, the older one first.
+/// 570dc957 only added `-B` to the Python commands of Kafka.
+const SAME_SYSTEM_FILES: [(&str, &str); 1] = [("a089e5b29cb8ab07", "40cb90256e1b5589")];
+
 /// The hashes of the inputs of a system, by name. Several files may have the same name.
 pub(crate) type Hashes = BTreeMap<String, BTreeSet<String>>;
 
@@ -46,7 +52,7 @@ impl Inventory {
 
         let files = match (SystemFile::of(system), &system.maelstrom) {
             (Some(file), _) => {
-                texts.push(("the system file", file.fingerprint_text.clone()));
+                texts.push((SYSTEM_FILE, file.fingerprint_text.clone()));
                 texts.push(("`with` or `version`", choices(system).to_string()));
                 // An image that is missing fails the first run, with a better message.
                 let images = image_digests(system).unwrap_or_default();
@@ -76,7 +82,7 @@ impl Inventory {
 
     /// Returns the build of all systems together.
     pub(super) fn build(&self) -> Build {
-        Build { system: hash(&json!(self.inputs).to_string()), label: self.label.clone() }
+        Build { system: hash_of_inputs(&self.inputs), label: self.label.clone() }
     }
 
     /// Adds inputs, and returns one hash of them.
@@ -90,7 +96,7 @@ impl Inventory {
             own.entry(name.clone()).or_default().insert(hash.clone());
             self.inputs.entry(name).or_default().insert(hash);
         }
-        hash(&json!(own).to_string())
+        hash_of_inputs(&own)
     }
 
     fn hash_of(&mut self, file: &Path) -> String {
@@ -99,6 +105,22 @@ impl Inventory {
         let read = || fingerprint(file).map_or_else(|_| size(), |hash| short(&hash));
         self.files.entry(file.into()).or_insert_with(read).clone()
     }
+}
+
+/// Gives a stored build the fingerprint that it has now, if an earlier release gave it another.
+pub(super) fn update_fingerprint(build: &mut Build, inputs: &mut Hashes) {
+    for (older, newer) in SAME_SYSTEM_FILES {
+        if let Some(hashes) = inputs.get_mut(SYSTEM_FILE)
+            && hashes.remove(older)
+        {
+            hashes.insert(newer.into());
+            build.system = hash_of_inputs(inputs);
+        }
+    }
+}
+
+fn hash_of_inputs(inputs: &Hashes) -> String {
+    hash(&json!(inputs).to_string())
 }
 
 /// Returns a hash of how a system is named, which is the same for all its builds. So a merge can

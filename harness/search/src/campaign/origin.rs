@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use faultline_base::console::counted;
 use serde::{Deserialize, Serialize};
 
-use super::inventory::{Hashes, Inventory};
+use super::inventory::{Hashes, Inventory, update_fingerprint};
 use super::shard::Shard;
 use crate::runner::Build;
 
@@ -59,6 +59,11 @@ impl Origin {
             inputs: inventory.inputs.clone(),
             systems: inventory.systems.clone(),
         }
+    }
+
+    /// Makes the build of a stored search comparable with those of this release.
+    pub(crate) fn update_fingerprint(&mut self) {
+        update_fingerprint(&mut self.build, &mut self.inputs);
     }
 
     /// Returns when it started: `2026-12-31 02:17 UTC`.

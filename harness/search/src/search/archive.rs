@@ -23,7 +23,12 @@ impl Contents for State {
     const OWNER: Owner = Owner::Search;
 
     fn add_line(&mut self, line: &str) -> anyhow::Result<bool> {
-        let line = serde_json::from_str(line)?;
+        let mut line = serde_json::from_str(line)?;
+        if let Line::Search(header) = &mut line
+            && let Some(origin) = &mut header.origin
+        {
+            origin.update_fingerprint();
+        }
         if let Line::Search(new) = &line
             && let Some(difference) = self.headers.iter().find_map(|own| new.difference(own))
         {

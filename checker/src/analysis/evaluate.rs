@@ -11,9 +11,10 @@ use checker_base::verdict::Verdict;
 use checker_timeline::faults::faults;
 
 use super::error::Error;
+use super::other_keys::{self, Writes};
 use super::outcome::Checked;
 use super::run_verdict::RunVerdict;
-use super::{active_faults, certify, other_keys, proof_errors};
+use super::{active_faults, certify, proof_errors};
 use crate::checks::{self, Input, Run};
 use crate::prepare;
 use crate::settings::Settings;
@@ -54,16 +55,20 @@ pub(super) fn evaluate(
     let mut results = checks::compose(&tasks, &input).map_err(|error| malformed(path, error))?;
     let certificate = certify::certificate(&prepared, path, model, settings, &results)?;
 
-    if let Some(of_model) = results.reports.first_mut() {
-        other_keys::explain(of_model, &prepared, model);
-    }
+    let has_foreign_value = match results.reports.first_mut() {
+        Some(of_model) => other_keys::explain(of_model, &prepared, model),
+        None => false,
+    };
 
     // A history file may begin with objects that are not empty. That looks like a violation of
     // the model, whose report is the first, so the user learns what they seem to have held.
     let violates_model = results.reports.first().is_some_and(|it| it.verdict == Verdict::Invalid);
     let may_lack_initial_values = run.is_none() && settings.options.initial.is_empty();
     let initial = if violates_model && may_lack_initial_values {
-        InitialValues::seen(&prepared, model)
+        // What has come from another key was not there at the start.
+        let writes =
+            if has_foreign_value { Writes::of(&prepared, |_| true) } else { Writes::default() };
+        InitialValues::seen(&prepared, model, |read, it| writes.on_other_key(read, it).is_some())
     } else {
         InitialValues::default()
     };

@@ -8,29 +8,71 @@ use checker_base::models::Model;
 use checker_base::report::{Report, Violation};
 use checker_base::text::{describe, describe_value, name};
 use checker_timeline::between::begun_between;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// So many violations are explained, because each needs a pass over the history.
 const VIOLATIONS_MAX: usize = 3;
 
-/// Where a value was written before a read ended.
-#[derive(Clone, Copy)]
-enum Origin<'a> {
-    Nowhere,
-    /// By this operation, and on no other key.
-    OtherKey(View<'a>),
-    /// On the key of the read, or on several others. Small values are written everywhere.
-    Usual,
-}
-
-/// Extends the first violations of the model's report.
-pub(super) fn explain(report: &mut Report, history: &History, model: Model) {
+/// Extends the first violations of the model's report. Returns whether any is about a value of
+/// another key.
+pub(super) fn explain(report: &mut Report, history: &History, model: Model) -> bool {
     if !reads_what_was_written(model) {
-        return;
+        return false;
     }
+    let mut has_foreign_value = false;
     for violation in report.violations.iter_mut().take(VIOLATIONS_MAX) {
         let step = culprit(violation, history).and_then(|read| foreign_value(read, history));
+        has_foreign_value |= step.is_some();
         violation.explanation.extend(step);
+    }
+    has_foreign_value
+}
+
+/// The keys to which values were written.
+#[derive(Default)]
+pub(super) struct Writes<'a> {
+    /// Each value with each of its keys.
+    pairs: FxHashSet<(ValueId, ValueId)>,
+    /// The first write of each value.
+    first: FxHashMap<ValueId, View<'a>>,
+    /// The event at which each value began to be written to a second key.
+    second_key: FxHashMap<ValueId, usize>,
+}
+
+impl<'a> Writes<'a> {
+    /// Finds the writes of the wanted values.
+    pub(super) fn of(history: &'a History, is_wanted: impl Fn(ValueId) -> bool) -> Self {
+        let mut writes = Self::default();
+        let is_write = history.by_function(false, |f| Access::of(f).is_write());
+        for (write, recorded) in history.views().zip(history.recorded()) {
+            let value = payload(recorded.argument, history.values());
+            if is_write[write.operation().function as usize] && is_wanted(value) {
+                writes.add(value, write);
+            }
+        }
+        writes
+    }
+
+    fn add(&mut self, value: ValueId, write: View<'a>) {
+        let key = write.operation().key;
+        self.pairs.insert((value, key));
+        let first = self.first.entry(value).or_insert(write);
+        if first.operation().key != key {
+            self.second_key.entry(value).or_insert(write.invoked());
+        }
+    }
+
+    /// Returns the write of a value that a read has returned, if the value belongs to another key.
+    /// It does not if several keys had got it, because small values are written everywhere.
+    pub(super) fn on_other_key(&self, read: &View<'_>, value: ValueId) -> Option<View<'a>> {
+        let read_ended = read.completed()?;
+        let first = self.first.get(&value)?;
+        let is_own = self.pairs.contains(&(value, read.operation().key));
+        let is_common = self.second_key.get(&value).is_some_and(|began| *began < read_ended);
+        if is_own || is_common || first.invoked() > read_ended {
+            return None;
+        }
+        Some(*first)
     }
 }
 
@@ -63,29 +105,11 @@ fn culprit<'a>(violation: &Violation, history: &'a History) -> Option<View<'a>> 
 
 fn foreign_value(read: View<'_>, history: &History) -> Option<String> {
     let values = history.values();
-    let own_key = read.operation().key;
     let returned = elements(read, values);
-    let mut origins = FxHashMap::from_iter(returned.iter().map(|it| (*it, Origin::Nowhere)));
-
-    let read_ended = read.completed()?;
-    let is_write = history.by_function(false, |f| Access::of(f).is_write());
-    for (write, recorded) in history.views().zip(history.recorded()) {
-        if !is_write[write.operation().function as usize] {
-            continue;
-        }
-        let Some(origin) = origins.get_mut(&payload(recorded.argument, values)) else { continue };
-        let key = write.operation().key;
-        *origin = match *origin {
-            _ if key == own_key => Origin::Usual,
-            _ if write.invoked() > read_ended => continue,
-            Origin::Nowhere => Origin::OtherKey(write),
-            Origin::OtherKey(first) if first.operation().key == key => continue,
-            Origin::OtherKey(_) | Origin::Usual => Origin::Usual,
-        };
-    }
-
+    let wanted = FxHashSet::from_iter(returned.iter().copied());
+    let writes = Writes::of(history, |value| wanted.contains(&value));
     returned.iter().find_map(|value| {
-        let Origin::OtherKey(write) = origins[value] else { return None };
+        let write = writes.on_other_key(&read, *value)?;
         let value = describe_value(&values.json(*value));
         Some(format!(
             "{value} was written only to another key, {}: {}.",

@@ -52,6 +52,32 @@ fn initial_values_are_given_or_suggested() {
 }
 
 #[test]
+fn value_of_another_key_is_not_suggested_as_an_initial_one() {
+    let place = Place::new();
+    let suggestion = |model: &str, operations: &[(&str, &str, &str)]| {
+        let mut text = String::new();
+        for (number, (f, key, value)) in operations.iter().enumerate() {
+            let times = format!(r#""start_ms":{},"end_ms":{}"#, 2 * number, 2 * number + 1);
+            text += &format!(r#"{{"client":0,"op":"{f}","key":"{key}","value":{value},{times}}}"#);
+            text.push('\n');
+        }
+        place.file("h.jsonl", &text);
+        let arguments = ["check", "h.jsonl", "--model", model];
+        let output = check(&place, &arguments, 1, &["written only to another key"]);
+        let (_, rest) = output.split_once("--initial ")?;
+        rest.split_whitespace().next().map(String::from)
+    };
+    let adds = [("add", "a", "1"), ("add", "b", "2"), ("read", "a", "[1]")];
+    assert_eq!(suggestion("set", &[&adds[..], &[("read", "b", "[1,2]")]].concat()), None);
+    assert_eq!(suggestion("set", &[("add", "a", "1"), ("read", "b", "[1]")]), None);
+    assert_eq!(suggestion("queue", &[("enqueue", "a", "1"), ("dequeue", "b", "1")]), None);
+    assert_eq!(suggestion("register", &[("write", "a", "5"), ("read", "b", "5")]), None);
+    // This value was there before any write.
+    let reads = [("read", "c", "5"), ("write", "a", "5"), ("read", "b", "5")];
+    assert_eq!(suggestion("register", &reads).as_deref(), Some("5"));
+}
+
+#[test]
 fn response_in_the_place_of_an_argument_is_neither_checked_nor_proved() {
     let place = Place::new();
     let right = history(&[(0, "write", "1", "1"), (0, "read", "null", "1")]);

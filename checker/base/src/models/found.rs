@@ -26,10 +26,15 @@ use Access::{Changed, Found, FoundElement, FoundHeld};
 
 impl InitialValues {
     /// Returns what objects held before anything changed them, where it is not what a new object
-    /// holds, and the elements that nothing had added.
+    /// holds, and the elements that nothing had added. Leaves out each value that `is_foreign` to
+    /// the operation that found it.
     #[doc(hidden)]
-    pub fn seen(history: &History, model: Model) -> Self {
-        let mut states = states(history, model);
+    pub fn seen(
+        history: &History,
+        model: Model,
+        is_foreign: impl Fn(&View<'_>, ValueId) -> bool,
+    ) -> Self {
+        let mut states = states(history, model, is_foreign);
         states.retain(|key, state| operations(model, *key, state).is_ok());
 
         // If all keys have the same state, one option gives it.
@@ -73,7 +78,11 @@ impl Changes {
 }
 
 /// Returns the state in which each object was found.
-fn states(history: &History, model: Model) -> FxHashMap<ValueId, Value> {
+fn states(
+    history: &History,
+    model: Model,
+    is_foreign: impl Fn(&View<'_>, ValueId) -> bool,
+) -> FxHashMap<ValueId, Value> {
     let values = history.values();
     let changes = Changes::of(history, model);
     let mut states = FxHashMap::default();
@@ -84,15 +93,21 @@ fn states(history: &History, model: Model) -> FxHashMap<ValueId, Value> {
         changed.clear();
         each_access(history, model, &view, |key, access| match access {
             Changed(_) => _ = changed.insert(key),
+            Found(value) | FoundElement(value) if is_foreign(&view, value) => {}
             FoundElement(element) => elements.insert(key, element),
             FoundHeld if changes.is_early(key, &view) => _ = states.insert(key, "held".into()),
             FoundHeld => {}
-            // A later state is not the initial one, but it may hold elements that nothing added.
-            Found(state) if changed.contains(&key) || !changes.is_early(key, &view) => {
-                values.list(state).into_iter().flatten().for_each(|at| elements.insert(key, *at));
+            Found(state) => {
+                let listed = values.list(state).unwrap_or_default();
+                let is_early = !changed.contains(&key) && changes.is_early(key, &view);
+                if !is_early || listed.iter().any(|it| is_foreign(&view, *it)) {
+                    // This is not the initial state, but it may hold elements that nothing added.
+                    let own = listed.iter().filter(|it| !is_foreign(&view, **it));
+                    own.for_each(|element| elements.insert(key, *element));
+                } else if !is_new(values, state, model) {
+                    states.entry(key).or_insert_with(|| values.json(state));
+                }
             }
-            Found(state) if is_new(values, state, model) => {}
-            Found(state) => _ = states.entry(key).or_insert_with(|| values.json(state)),
         });
     }
     for (key, elements) in elements.never_added(history, model) {
@@ -234,7 +249,7 @@ mod tests {
 
     fn suggested(model: Model, lines: &str) -> String {
         let lines: Vec<_> = lines.lines().zip(0..).map(|(line, time)| (time, line)).collect();
-        InitialValues::seen(&history(&lines), model).to_string()
+        InitialValues::seen(&history(&lines), model, |_, _| false).to_string()
     }
 
     #[test]

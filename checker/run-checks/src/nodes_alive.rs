@@ -205,9 +205,11 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
         fingerprint!("{node} {what}").with_signature(&(signature + &detail))
     };
 
-    let (title, log) = match evidence.crash() {
-        Some(crash) => ("Its log, from the error on:", crash.log()),
-        None => ("Its log ends with:", evidence.log()),
+    let quote = Vec::from_iter(symptom.crash_lines().chain(evidence.crash_detail_log()));
+    let (title, log) = if quote.is_empty() {
+        ("Its log ends with:", evidence.log().collect())
+    } else {
+        ("Its log, from the error on:", quote)
     };
     Violation {
         fingerprint,

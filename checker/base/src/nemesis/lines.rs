@@ -164,6 +164,7 @@ lines! {
         log: texts,
         crash: node,
         crash_detail: text,
+        crash_detail_log: texts,
         fatal: flag,
         supervised: flag,
         error: text,

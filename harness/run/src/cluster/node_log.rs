@@ -70,14 +70,12 @@ impl LastOutput {
         if let Some(cause) = self.crash.cause {
             line = line.end_cause(cause);
         }
-        if self.crash.quote.is_empty() {
-            return line;
+        let Crash { what, quote, is_fatal, .. } = &self.crash;
+        match what {
+            Some(what) => line.crash(NodeLine::default().what(what).log(quote).fatal(*is_fatal)),
+            None if quote.is_empty() => line,
+            None => line.crash_detail_log(quote),
         }
-        let mut crash = NodeLine::default();
-        if let Some(what) = &self.crash.what {
-            crash = crash.what(what);
-        }
-        line.crash(crash.log(&self.crash.quote).fatal(self.crash.is_fatal))
     }
 }
 

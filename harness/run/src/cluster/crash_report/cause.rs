@@ -2,7 +2,8 @@
 
 use checker::nemesis::{EndCause, reports_memory_error};
 
-use super::final_log::{FinalLog, PAUSE_MAX};
+use super::detail::glog_signal;
+use super::final_log::{FinalLog, PAUSE_MAX, first_lines};
 use super::formats::{Report, SIGNAL_HANDLER, Severity};
 use super::signature::pattern;
 
@@ -33,8 +34,9 @@ fn has_memory_error(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> bool {
 /// it. The name of a signal needs a backtrace, because a server may also say that it handles it.
 fn has_handled_memory_error(log: &FinalLog<'_>) -> bool {
     let signal = pattern!(r"(?i-u)segmentation fault|sig(?:segv|fpe)|signal:? (?:8|11)\b");
-    let mut backtraces = SIGNAL_HANDLER.reports(log.whole);
-    let has_backtrace = backtraces.any(|report| signal.is_match(report.first_line()));
+    let backtraces = SIGNAL_HANDLER.reports(log.whole).map(|it| it.with_whole_first_line);
+    let mut backtraces = backtraces.chain(glog_signal(log.whole).map(|(_, text)| text));
+    let has_backtrace = backtraces.any(|text| signal.is_match(first_lines(text, 1)));
     // These are the words of libc for SIGSEGV.
     let says_so_at_the_end = pattern!(r"Segmentation fault\b").is_match(log.last_moment);
     has_backtrace || says_so_at_the_end && !log.end.is_orderly_shutdown()

@@ -67,7 +67,7 @@ fn glog_fatal(log: &str) -> Option<(String, &str)> {
 }
 
 /// Reads the backtrace of glog's signal handler.
-fn glog_signal(log: &str) -> Option<(String, &str)> {
+pub(super) fn glog_signal(log: &str) -> Option<(String, &str)> {
     let header = pattern!(r"^\*\*\* SIG[A-Z]+ .*received ").find(log)?;
     let report = &log[header.start()..];
     let frames = glog_frames(report)?;

@@ -82,10 +82,6 @@ impl Report<'_> {
         self.format.severity
     }
 
-    pub(super) fn first_line(&self) -> &str {
-        first_lines(self.with_whole_first_line, 1)
-    }
-
     /// Returns how many lines it takes to get the signature. They have the message and its frames.
     pub(super) fn lines_of_signature(&self) -> usize {
         let counts = Vec::from_iter(0..self.text.lines().count());

@@ -11,8 +11,9 @@ const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
 /// The names of the sanitizers, without the suffix `Sanitizer`.
 const SANITIZERS: [&str; 6] =
     ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
-/// The headers with which runtimes and glibc report a memory error or a data race.
-const MEMORY_ERRORS: [&str; 16] = [
+/// The headers with which runtimes and glibc report a memory error or a data race. The verdicts of
+/// stored runs depend on them, so a new one belongs in the harness's formats of crash reports.
+const MEMORY_ERRORS: [&str; 11] = [
     // It follows reports that may have come long before the exit.
     "ThreadSanitizer: reported ",
     // Go and the JVM catch the signal, and print its name.
@@ -22,12 +23,7 @@ const MEMORY_ERRORS: [&str; 16] = [
     "fatal error: concurrent map ",
     "double free or corruption (",
     "free(): double free detected",
-    "free(): invalid ",
     "malloc(): ",
-    "realloc(): invalid ",
-    "munmap_chunk(): ",
-    "malloc_consolidate(): ",
-    "corrupted double-linked list",
     "corrupted size vs. prev_size",
     "*** stack smashing detected ***",
     "*** buffer overflow detected ***",

@@ -159,7 +159,7 @@ pub fn is_crash_named_by(fingerprint: &str, name: &str) -> bool {
     let is_shorter_form = if name.contains(BEFORE_DETAIL) {
         rest.is_empty() || rest.starts_with(BETWEEN_OUTPUTS)
     } else {
-        let frames = name.rsplit_once(" in ").map(|(_, frames)| frames);
+        let frames = name.rsplit_once(", in ").map(|(_, frames)| frames);
         rest.starts_with(BEFORE_CALLER) && frames.is_some_and(|it| !it.contains(BEFORE_CALLER))
     };
     is_crash(fingerprint) && is_shorter_form

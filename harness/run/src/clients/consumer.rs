@@ -36,22 +36,24 @@ impl ClientProcess {
         outcome
     }
 
-    /// Acknowledges the forgotten deliveries that the broker has not repeated. Returns whether there
-    /// were any.
-    pub(super) async fn settle_forgotten(&mut self) -> bool {
-        let mut has_settled = false;
-        for Forgotten { message, process, node, ack } in std::mem::take(&mut self.forgotten) {
-            if self.undelivered.last_receiver(message) != Some(process) {
-                continue;
-            }
-            has_settled = true;
-            self.turn_to(Some(&node));
-            // Without a response, the connection that knew the other tags may be gone.
-            if self.perform_as(process, ack).await.event_type == EventType::Info {
-                break;
+    /// Acknowledges the oldest forgotten delivery that the broker has not repeated. Returns whether
+    /// there was one.
+    pub(super) async fn settle_oldest_forgotten(&mut self) -> bool {
+        while let Some(Forgotten { message, process, node, ack }) = self.forgotten.pop_front() {
+            if self.undelivered.last_receiver(message) == Some(process) {
+                self.turn_to(Some(&node));
+                self.perform_as(process, ack).await;
+                return true;
             }
         }
-        has_settled
+        false
+    }
+
+    /// Gives up the forgotten deliveries of the node that was asked last. After an error, the
+    /// connection that knew their tags may be gone, and an ack could hide that they were lost.
+    pub(super) fn give_up_forgotten(&mut self) {
+        let node = self.target().to_string();
+        self.forgotten.retain(|delivery| delivery.node != node);
     }
 
     /// Commits the last entry that a consumer got from each of its keys, and reads the offset back.
@@ -98,7 +100,7 @@ impl ClientProcess {
         let Some(message) = message.as_i64() else { return };
         let node = self.target().to_string();
         let process = self.set_process_aside();
-        self.forgotten.push(Forgotten { message, process, node, ack });
+        self.forgotten.push_back(Forgotten { message, process, node, ack });
     }
 }
 

@@ -102,11 +102,14 @@ impl ClientPool {
         loop {
             let drain = new_drain();
             consumers = self.take_undelivered(consumers, &drain, stop).await;
-            if stop.is_cancelled() || drain.deadline.has_passed() || drain.has_unknown_take() {
+            let has_settled = !self.undelivered.is_empty()
+                && !drain.has_unknown_take()
+                && settle_forgotten(&mut consumers, &drain, stop).await;
+            if drain.is_over(stop) || drain.has_unknown_take() {
                 return;
             }
             // No drain forgets a message, so there are at most two rounds.
-            if self.undelivered.is_empty() || !settle_forgotten(&mut consumers).await {
+            if !has_settled {
                 break;
             }
         }
@@ -208,6 +211,10 @@ impl Drain {
         Self { quiet_time, deadline, queues, progress, has_unknown_take: AtomicBool::new(false) }
     }
 
+    fn is_over(&self, stop: &CancellationToken) -> bool {
+        stop.is_cancelled() || self.deadline.has_passed()
+    }
+
     fn has_unknown_take(&self) -> bool {
         self.has_unknown_take.load(Ordering::Relaxed)
     }
@@ -288,10 +295,16 @@ impl Queue {
 }
 
 /// Lets consumers acknowledge what they have forgotten. Returns whether there was anything.
-async fn settle_forgotten(consumers: &mut [ClientProcess]) -> bool {
+async fn settle_forgotten(
+    consumers: &mut [ClientProcess],
+    drain: &Drain,
+    stop: &CancellationToken,
+) -> bool {
     let mut has_settled = false;
     for consumer in consumers {
-        has_settled |= consumer.settle_forgotten().await;
+        while !drain.is_over(stop) && consumer.settle_oldest_forgotten().await {
+            has_settled = true;
+        }
     }
     has_settled
 }

@@ -1,7 +1,7 @@
 //! A client process: performs operations one at a time, retries where that is safe, and records
 //! invocations and completions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -66,7 +66,7 @@ pub struct ClientProcess {
     pub(super) acknowledged: Option<Arc<Acknowledged>>,
     pub(super) undelivered: Arc<Undelivered>,
     /// The deliveries that it has not acknowledged on purpose, since it last crashed.
-    pub(super) forgotten: Vec<Forgotten>,
+    pub(super) forgotten: VecDeque<Forgotten>,
     exchanges: Arc<Exchanges>,
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
@@ -109,7 +109,7 @@ impl ClientProcess {
             pipelines: work.in_flight.is_some(),
             acknowledged: may_lag.then(|| pool.acknowledged.clone()),
             undelivered: pool.undelivered.clone(),
-            forgotten: Vec::new(),
+            forgotten: VecDeque::new(),
             exchanges: pool.exchanges.clone(),
             nodes,
             random: stream(seed, &format!("routing {index}")),
@@ -230,8 +230,12 @@ impl ClientProcess {
             acknowledged.note(operation, outcome);
         }
 
-        // Update the recent writes, which the reads of other clients follow.
         let is_ok = outcome.event_type == EventType::Ok;
+        if !is_ok {
+            self.give_up_forgotten();
+        }
+
+        // Update the recent writes, which the reads of other clients follow.
         let followed = self.follows.take();
         if let Some(key) = followed
             && !is_ok

@@ -301,6 +301,7 @@ mod tests {
             (&crash("exit code 1 -- no"), &both, false, false),
             (&crash("exit code 1 -- shutting down"), &both, false, false),
             (&crash("SIGSEGV, in debugCommand"), &frames, true, false),
+            (&crash("SIGABRT, KeyError in a"), &crash("SIGABRT, KeyError in a < b"), false, false),
             (&crash("SIGSEGV, in debugCommand < call"), &frames, false, false),
         ] {
             let known = list(line);

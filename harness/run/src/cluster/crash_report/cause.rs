@@ -2,15 +2,16 @@
 
 use checker::nemesis::{EndCause, reports_memory_error};
 
-use super::detail::glog_signal;
-use super::final_log::{FinalLog, PAUSE_MAX, first_lines};
-use super::formats::{Report, SIGNAL_HANDLER, Severity};
-use super::signature::pattern;
+use super::detail::glog_frame;
+use super::final_log::{FinalLog, PAUSE_MAX, Printed};
+use super::formats::{Report, SIGNAL, Severity, native_frame};
+use super::signature::{LINES_BEFORE_FRAMES_MAX, pattern};
 
 /// A runtime may sum up in its last lines what it has reported long before.
 const LAST_LINES: usize = 10;
 /// A report says within so many lines what has happened.
 const REPORT_LINES: usize = 40;
+const TRACEBACK: &str = "Traceback (most recent call last):";
 
 /// `report` is the one that names the crash.
 pub(super) fn of(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> EndCause {
@@ -27,19 +28,34 @@ pub(super) fn of(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> EndCause {
 fn has_memory_error(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> bool {
     let of_report = report.map_or("", |report| report.with_whole_first_line).lines();
     let mut lines = of_report.take(REPORT_LINES).chain(log.whole.lines().rev().take(LAST_LINES));
-    lines.any(reports_memory_error) || has_handled_memory_error(log)
+    report.is_some_and(Report::is_about_memory)
+        || lines.any(reports_memory_error)
+        || has_handled_memory_error(log)
 }
 
 /// Whether a handler of the program has caught SIGSEGV or SIGFPE, so that the status does not show
 /// it. The name of a signal needs a backtrace, because a server may also say that it handles it.
 fn has_handled_memory_error(log: &FinalLog<'_>) -> bool {
     let signal = pattern!(r"(?i-u)segmentation fault|sig(?:segv|fpe)|signal:? (?:8|11)\b");
-    let backtraces = SIGNAL_HANDLER.reports(log.whole).map(|it| it.with_whole_first_line);
-    let mut backtraces = backtraces.chain(glog_signal(log.whole).map(|(_, text)| text));
-    let has_backtrace = backtraces.any(|text| signal.is_match(first_lines(text, 1)));
+    let has_backtrace = signals_with_backtrace(log.whole).iter().any(|it| signal.is_match(it));
     // These are the words of libc for SIGSEGV.
     let says_so_at_the_end = pattern!(r"Segmentation fault\b").is_match(log.last_moment);
     has_backtrace || says_so_at_the_end && !log.end.is_orderly_shutdown()
+}
+
+/// Lists the lines about a signal that frames follow, with or without symbols.
+fn signals_with_backtrace(log: &str) -> Vec<&str> {
+    let mut signals = Vec::new();
+    let mut latest = None;
+    for (number, line) in log.lines().enumerate() {
+        if native_frame().is_match(line) || glog_frame().is_match(line) {
+            let near = latest.take().filter(|(_, at)| number < at + LINES_BEFORE_FRAMES_MAX);
+            signals.extend(near.map(|(signal, _)| signal));
+        } else if pattern!(SIGNAL).is_match(line) {
+            latest = Some((line, number));
+        }
+    }
+    signals
 }
 
 fn has_panicked(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> bool {
@@ -64,13 +80,25 @@ fn ends_with_fatal_exception(log: &FinalLog<'_>) -> bool {
     let Some(place) = log.last_lines.iter().rposition(|line| is_fatal_exception(&line.text)) else {
         return false;
     };
-    let exception = &log.last_lines[place];
-    let mut later =
-        log.last_lines[place..].iter().filter(|line| line.age + PAUSE_MAX < exception.age);
-    let went_on = later.any(|line| log.is_new(&line.text));
-    // Python and the JVM say so if nothing has caught it. Another thread may notice that late.
-    let was_uncaught = pattern!("^Exception in thread ").is_match(log.last_moment);
-    was_uncaught || !went_on
+    let (earlier, rest) = log.last_lines.split_at(place);
+    let after_pause = rest.partition_point(|line| rest[0].age <= line.age + PAUSE_MAX);
+    let went_on = log.has_news_in_last(rest.len() - after_pause);
+    // The runtime says so if nothing has caught it. Other threads and exit hooks may print later.
+    let was_uncaught = pattern!(r"^Exception in thread |^Node\.js v\d").is_match(log.last_moment);
+    was_uncaught || ends_with_uncaught_traceback(log, earlier) || !went_on
+}
+
+/// Whether Python itself has printed the last traceback in these lines. That begins at the top of
+/// the main module, and has no heading. A program that logs an exception gives it one.
+fn ends_with_uncaught_traceback(log: &FinalLog<'_>, lines: &[Printed]) -> bool {
+    let Some(start) = lines.iter().rposition(|line| line.text == TRACEBACK) else { return false };
+    let outermost = lines.get(start + 1).map_or("", |frame| &frame.text);
+    let begins_at_top = pattern!(r", in (?:<module>|_run_module_as_main)$").is_match(outermost);
+    let has_heading = lines[..start].last().is_some_and(|before| {
+        let is_routine = log.count(&before.text) > log.count(TRACEBACK);
+        before.age <= lines[start].age + PAUSE_MAX && !is_routine
+    });
+    begins_at_top && !has_heading
 }
 
 /// Whether a text has an exception with which no program exits on purpose: a failed assertion, or

@@ -8,7 +8,7 @@ use faultline_base::sanitize::shortened;
 use super::final_log::{FinalLog, first_lines};
 use super::formats::{REPORT_LINES_MAX, node_frames, rust_frames};
 use super::last_message;
-use super::signature::{Frames, message, pattern, source};
+use super::signature::{Frames, Pattern, message, pattern, source};
 
 const CHARS_MAX: usize = 400;
 
@@ -67,7 +67,7 @@ fn glog_fatal(log: &str) -> Option<(String, &str)> {
 }
 
 /// Reads the backtrace of glog's signal handler.
-pub(super) fn glog_signal(log: &str) -> Option<(String, &str)> {
+fn glog_signal(log: &str) -> Option<(String, &str)> {
     let header = pattern!(r"^\*\*\* SIG[A-Z]+ .*received ").find(log)?;
     let report = &log[header.start()..];
     let frames = glog_frames(report)?;
@@ -77,10 +77,13 @@ pub(super) fn glog_signal(log: &str) -> Option<(String, &str)> {
     Some((frames.signature(""), report))
 }
 
+pub(super) fn glog_frame() -> Pattern {
+    pattern!(r"^ +@ +0x[0-9a-f]+ +(?:\d+ +)?(?:\(anonymous namespace\)::)?(.*)")
+}
+
 fn glog_frames(report: &str) -> Option<Frames> {
-    let frame = pattern!(r"^ +@ +0x[0-9a-f]+ +(?:\d+ +)?(?:\(anonymous namespace\)::)?(.*)");
     let runtime = pattern!(r" (?:(?:google|absl|std)::|_|(?:abort|raise|gsignal|pthread_kill)\b)");
-    Frames::read(first_lines(report, REPORT_LINES_MAX), frame, runtime)
+    Frames::read(first_lines(report, REPORT_LINES_MAX), glog_frame(), runtime)
 }
 
 /// Reads whatever a Node.js program has thrown. Its last line is only the version of Node.js.

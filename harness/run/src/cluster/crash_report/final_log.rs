@@ -1,6 +1,6 @@
 //! What a process has printed before it ended, and when.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use checker::nemesis::ProcessEnd;
@@ -81,7 +81,20 @@ impl<'a> FinalLog<'a> {
     /// Whether a line may say why the process ended. One that it has survived before, as of a
     /// request, does not.
     pub(super) fn is_new(&self, line: &str) -> bool {
-        has_words(line) && self.counts.get(&masked(line.trim_end())).is_none_or(|count| *count == 1)
+        has_words(line) && self.count(line) <= 1
+    }
+
+    /// Returns how many of the recent lines are this one, if their data is masked.
+    pub(super) fn count(&self, line: &str) -> usize {
+        self.counts.get(&masked(line.trim_end())).copied().unwrap_or_default()
+    }
+
+    /// Whether any of so many last lines is unlike the recent ones before them.
+    pub(super) fn has_news_in_last(&self, count: usize) -> bool {
+        let earlier = self.whole.lines().rev().skip(count).take(RECENT_LINES);
+        let earlier = BTreeSet::from_iter(earlier.map(|line| masked(line.trim_end())));
+        let mut last = self.whole.lines().rev().take(count);
+        last.any(|line| has_words(line) && !earlier.contains(&masked(line.trim_end())))
     }
 }
 

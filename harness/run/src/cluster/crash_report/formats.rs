@@ -27,14 +27,17 @@ pub(super) enum Severity {
     Exception,
 }
 
-#[derive(Clone, Copy)]
 pub(super) struct Format {
     pub(super) severity: Severity,
+    /// Whether each report of this format is about a memory error or a data race.
+    is_about_memory: bool,
     /// The first line of a report.
     header: Pattern,
-    /// Returns the signature from the header and the whole report, unless it is none after all.
-    describe: fn(&Captures<'_>, &str) -> Option<String>,
+    describe: Describe,
 }
+
+/// Returns the signature from the header and the whole report, unless it is none after all.
+type Describe = fn(&Captures<'_>, &str) -> Option<String>;
 
 /// A report in a log.
 pub(super) struct Report<'a> {
@@ -82,6 +85,10 @@ impl Report<'_> {
         self.format.severity
     }
 
+    pub(super) fn is_about_memory(&self) -> bool {
+        self.format.is_about_memory
+    }
+
     /// Returns how many lines it takes to get the signature. They have the message and its frames.
     pub(super) fn lines_of_signature(&self) -> usize {
         let counts = Vec::from_iter(0..self.text.lines().count());
@@ -91,34 +98,26 @@ impl Report<'_> {
     }
 }
 
-/// The backtrace that a signal handler of the program prints.
-pub(super) static SIGNAL_HANDLER: LazyLock<Format> = LazyLock::new(|| Format {
-    severity: Severity::Fatal,
-    header: pattern!(SIGNAL),
-    describe: signal_handler,
-});
-
 /// The most specific come first: a failed assertion may be followed by the report of its abort.
 pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
     use Severity::{Exception, Failure, Fatal, Uncaught};
-    let format = |severity, header, describe| Format { severity, header, describe };
     vec![
         format(Fatal, pattern!(r"^(?:.*?:\d+: (.*): )?Assertion [`'‘](.*)['’] failed\.$"), glibc),
         format(Fatal, pattern!(r"^Assertion failed: (.*) \(.*: (\w+): \d+\)$"), musl),
-        format(Fatal, pattern!(r"==\d+==ERROR: (\w+Sanitizer): ([\w -]+)"), sanitizer),
+        memory(Fatal, pattern!(r"==\d+==ERROR: (\w+Sanitizer): ([\w -]+)"), sanitizer),
         format(Fatal, pattern!(r"^terminate called after throwing an instance of '(.*)'"), cpp),
-        format(Fatal, pattern!(HEAP_CORRUPTION), whole_message),
+        memory(Fatal, pattern!(HEAP_CORRUPTION), whole_message),
         format(Fatal, pattern!(r"^(?:panic|fatal error|SIG[A-Z]+): .*"), go),
         format(Fatal, pattern!(r"^# A fatal error has been detected by the Java Runtime"), jvm),
         format(Fatal, pattern!(r"^Fatal Python error: (.*)"), python_fatal),
         format(Fatal, pattern!(OUT_OF_MEMORY), whole_message),
         format(Failure, pattern!(r"^thread '.*?' (?:\(\d+\) )?panicked at (.*):\d+:\d+"), rust),
-        format(Failure, pattern!(r"WARNING: (\w+Sanitizer): ([\w -]+)"), sanitizer),
-        format(Failure, pattern!(r"^(\S+):\d+:\d+: runtime error: (.*)"), undefined_behavior),
-        format(Failure, pattern!(r"^WARNING: DATA RACE$"), go),
+        memory(Failure, pattern!(r"WARNING: (\w+Sanitizer): ([\w -]+)"), sanitizer),
+        memory(Failure, pattern!(r"^(\S+):\d+:\d+: runtime error: (.*)"), undefined_behavior),
+        memory(Failure, pattern!(r"^WARNING: DATA RACE$"), go),
         format(Uncaught, pattern!(format!(r#"^Exception in thread ".*" {JAVA_EXCEPTION}"#)), java),
         format(Uncaught, pattern!(ERLANG_REPORT), erlang),
-        *SIGNAL_HANDLER,
+        format(Fatal, pattern!(SIGNAL), signal_handler),
         format(Exception, pattern!(r"Traceback \(most recent call last\):$"), python),
         format(Exception, pattern!(format!("^{JAVA_EXCEPTION}")), java),
         format(Exception, pattern!(r"^(\w*(?:Error|Exception))(?: \[\w+\])?(?:: (.*))?$"), node),
@@ -142,8 +141,16 @@ const ERLANG_REPORT: &str = r#"(?x)
       | exception\ (?:error|exit|throw): | terminating\ (?:in\ do_boot|during\ boot) )
     [\s*{(",]* ([a-z][a-z_\ ]*)"#;
 /// A line with which the signal handler of a C program may begin its backtrace.
-const SIGNAL: &str =
+pub(super) const SIGNAL: &str =
     r"(?i-u)segmentation fault|sig(?:segv|abrt|bus|fpe|ill)|signal:? \d|assert|guru meditation";
+
+fn format(severity: Severity, header: Pattern, describe: Describe) -> Format {
+    Format { severity, is_about_memory: false, header, describe }
+}
+
+fn memory(severity: Severity, header: Pattern, describe: Describe) -> Format {
+    Format { severity, is_about_memory: true, header, describe }
+}
 
 fn whole_message(header: &Captures<'_>, _: &str) -> Option<String> {
     Some(message(&header[0]))
@@ -208,7 +215,7 @@ fn backtrace_after(frame: Match<'_>, report: &str) -> Option<Frames> {
 }
 
 /// Frames as debuggers and sanitizers print them, or as `backtrace_symbols` does.
-fn native_frame() -> Pattern {
+pub(super) fn native_frame() -> Pattern {
     pattern!(
         r"(?x) ^\ *\#\d+\ +(?:0x[0-9a-f]+\ +)?(?:in\ +)?([A-Za-z_][^\s+(]*)?.*
              | ^.*?\((.*?)\+0x[0-9a-f]+\)\ ?\[0x[0-9a-f]+\]$"

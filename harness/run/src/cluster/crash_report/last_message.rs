@@ -11,8 +11,10 @@ use super::detail::{for_known_line, rust_position};
 use super::final_log::{FinalLog, LAST_MOMENT, PAUSE_MAX, Printed, has_words};
 use super::signature::pattern;
 
-/// The most lines before the last one that a signature has. Later ones are mostly frames.
-const OPENING_LINES_MAX: usize = 3;
+/// The most lines before the last one that a signature has.
+const EARLIER_LINES_MAX: usize = 6;
+/// The most of them that are indented. Further ones are mostly frames.
+const INDENTED_LINES_MAX: usize = 2;
 
 /// Returns the detail of the signature, and the message if it has several lines.
 pub(super) fn read(log: &FinalLog<'_>) -> Option<(String, String)> {
@@ -29,14 +31,27 @@ pub(super) fn read(log: &FinalLog<'_>) -> Option<(String, String)> {
 
     let message = last_message(&errors);
     let earlier = message.split_last().map_or(&[][..], |(_, earlier)| earlier);
-    let earlier = earlier.iter().filter(|line| log.is_new(&line.text)).take(OPENING_LINES_MAX);
-    let mut lines = Vec::from_iter(earlier.map(|line| opening_line(&line.text)));
+    let mut lines = Vec::from_iter(telling_lines(log, earlier).into_iter().map(earlier_line));
     if lines.is_empty() {
         return Some((last_lines, String::new()));
     }
     lines.push(last_lines);
     let message = Vec::from_iter(message.iter().map(|line| line.text.as_str()));
     Some((lines.join(BETWEEN_LINES), message.join("\n")))
+}
+
+/// Chooses the lines of a message for its signature. Those of a start that fails at once precede
+/// the message without a pause, so the last ones count.
+fn telling_lines<'a>(log: &FinalLog<'_>, message: &[&'a Printed]) -> Vec<&'a str> {
+    let mut lines = Vec::new();
+    let mut indented = 0;
+    for line in message.iter().filter(|line| log.is_new(&line.text)) {
+        indented += usize::from(is_indented(line));
+        if !is_indented(line) || indented <= INDENTED_LINES_MAX {
+            lines.push(line.text.as_str());
+        }
+    }
+    lines.split_off(lines.len().saturating_sub(EARLIER_LINES_MAX))
 }
 
 /// Returns the lines of the last moment that have words. Some loggers of Go add their frames to a
@@ -63,9 +78,12 @@ fn last_message<'a>(lines: &'a [&'a Printed]) -> &'a [&'a Printed] {
 }
 
 fn is_continued_by(line: &Printed, next: &Printed) -> bool {
-    let is_indented = next.text.starts_with(char::is_whitespace);
     let is_together = line.age <= next.age + PAUSE_MAX;
-    is_together && !has_time(next) && (is_indented || !has_time(line))
+    is_together && !has_time(next) && (is_indented(next) || !has_time(line))
+}
+
+fn is_indented(line: &Printed) -> bool {
+    line.text.starts_with(char::is_whitespace)
 }
 
 /// Whether a line has a time of day, or is a record in JSON.
@@ -75,7 +93,7 @@ fn has_time(line: &Printed) -> bool {
 
 /// The position of a Rust panic keeps its numbers, because nothing else distinguishes two
 /// `unwrap`s.
-fn opening_line(line: &str) -> String {
+fn earlier_line(line: &str) -> String {
     let text = for_known_line(&masked(line));
     match rust_position(line) {
         Some(position) => format!("{text} ({position})"),

@@ -184,6 +184,9 @@ fn handled_signal_is_a_memory_error_only_if_it_is_sigsegv_or_sigfpe() {
     for (log, expected) in [
         (format!("received signal 11\n{frames}"), EndCause::MemoryError),
         (format!("caught SIGFPE\n{frames}"), EndCause::MemoryError),
+        ("Error: signal 11:\n./kv(+0x11d9)[0x55d0c1d9]\n".into(), EndCause::MemoryError),
+        ("*** SIGSEGV (@0x0) received by\n    @ 0x55d0 (unknown)\n".into(), EndCause::MemoryError),
+        (format!("signal 6\n#0  0x401000 in on_sigsegv+1c\n{frames}"), EndCause::Panic),
         ("fatal: Segmentation fault\n".into(), EndCause::MemoryError),
         (format!("handling SIGSEGV\nreceived signal 6\n{frames}"), EndCause::Panic),
     ] {
@@ -194,17 +197,36 @@ fn handled_signal_is_a_memory_error_only_if_it_is_sigsegv_or_sigfpe() {
 #[test]
 fn assertion_was_handled_if_the_process_prints_something_new_after_a_pause() {
     let samples = samples();
-    for name in ["python-assert", "node-assert", "hook-node-append"] {
-        let log = format!("GET /1\n{}", samples[name]);
+    let python = &samples["python-assert"];
+    let in_function = python.replacen("<module>", "serve", 1);
+    for logged in [&format!("ERROR:bad job\n{python}"), &in_function, &samples["hook-node-append"]]
+    {
+        let log = format!("GET /1\nGET /2\n{logged}");
         let cause = |later| crash_after_pause(&log, later).cause.unwrap();
-        assert_eq!(cause("the database is gone\n"), EndCause::Deliberate, "{name}");
-        assert_eq!([cause(""), cause("GET /2\n")], [EndCause::Panic; 2], "{name}");
-        assert_eq!(crash(&(log + "shutting down\n")).cause, Some(EndCause::Panic), "{name}");
+        assert_eq!(cause("the database is gone\n"), EndCause::Deliberate, "{log}");
+        assert_eq!(cause("attempt 1\nattempt 2\n"), EndCause::Deliberate, "{log}");
+        assert_eq!([cause(""), cause("GET /3\n")], [EndCause::Panic; 2], "{log}");
+        assert_eq!(crash(&format!("{log}shutting down\n")).cause, Some(EndCause::Panic), "{log}");
     }
-    let of_thread = format!("Exception in thread Thread-1:\n{}", samples["python-assert"]);
-    for uncaught in [&of_thread, &samples["java-assert"]] {
-        assert_eq!(crash_after_pause(uncaught, "a worker died\n").cause, Some(EndCause::Panic));
+    let of_thread = format!("Exception in thread Thread-1:\n{in_function}");
+    for uncaught in [python, &of_thread, &samples["java-assert"], &samples["node-assert"]] {
+        let log = format!("GET /1\nGET /2\n{uncaught}");
+        assert_eq!(crash_after_pause(&log, "cleaned up\n").cause, Some(EndCause::Panic), "{log}");
     }
+}
+
+#[test]
+fn panics_that_a_hook_prints_differ_whatever_precedes_them() {
+    let detail = |before: &str, place| {
+        let log = format!(
+            "{before}The application panicked.\nMessage: assertion failed\n  left: 1\n right: 2\n\
+             Location: src/log.rs:{place}\n\nBacktrace omitted.\nRun with RUST_BACKTRACE=full\n"
+        );
+        crash(&log).detail.unwrap()
+    };
+    let starting = "kv is starting\nopened the log\nlistening\nready\n";
+    assert_ne!(detail(starting, 7), detail(starting, 9));
+    assert_eq!(detail(starting, 7), detail("", 7));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! `COMMIT` is a name that reports print, so it selects exactly the requests of that name. As a
 //! regular expression it would also match `READ COMMITTED`, and miss `commit`. `orders` is no name,
-//! and selects the requests that contain it. So does a name, if a request cannot be read completely.
+//! and selects the requests that contain it. So does a name, if a request cannot be read whole.
 
 use std::collections::BTreeSet;
 

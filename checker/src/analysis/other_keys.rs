@@ -58,7 +58,7 @@ impl<'a> Writes<'a> {
         self.pairs.insert((value, key));
         let first = self.first.entry(value).or_insert(write);
         if first.operation().key != key {
-            self.second_key.entry(value).or_insert(write.invoked());
+            self.second_key.entry(value).or_insert_with(|| write.invoked());
         }
     }
 

@@ -189,7 +189,7 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     let detail = detail.unwrap_or_default();
 
     // The status has the exit code already, but only the number of a signal.
-    let repeats_status = end.is_some_and(|end| end.signal().is_none());
+    let repeats_status = end.as_ref().is_some_and(|end| end.signal().is_none());
     let headline_parts = if repeats_status { &signature[1..] } else { &signature[..] };
     let headline = headline_parts.join(", ");
     let summary = if headline.is_empty() {
@@ -211,13 +211,17 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     } else {
         ("Its log, from the error on:", quote)
     };
+    let mut explanation = Vec::from_iter(std::iter::once(title).chain(log).map(String::from));
+    if symptom.died_of_memory_error() && !end.is_some_and(|end| end.is_never_deliberate()) {
+        explanation[0].insert_str(0, "It had a memory error, which no fault exempts. ");
+    }
     Violation {
         fingerprint,
         summary,
         // An exit during a fault may be recorded only when that ends.
         time: Some(evidence.ended_ns().unwrap_or(*time)),
         key: None,
-        explanation: std::iter::once(title).chain(log).map(String::from).collect(),
+        explanation,
         operations: vec![],
         cycle: vec![],
         outage: None,

@@ -42,11 +42,11 @@ for bug in assert raise segv key group; do record python-$bug /usr/bin/python3 c
 for bug in throw reject heap; do record node-$bug node --max-old-space-size=16 crash.js $bug; done
 for bug in assert lower-case; do record node-$bug node crash.js $bug; done
 for bug in append vote; do record hook-node-$bug node crash.hook.js $bug; done
-cargo new --quiet --vcs none eyre
-cp crash.hook.rs eyre/src/main.rs
-(cd eyre && cargo add --quiet color-eyre@0.6 && cargo build --quiet)
-record hook-eyre-append env RUST_BACKTRACE=0 eyre/target/debug/eyre append
-record hook-eyre-vote env RUST_BACKTRACE=1 eyre/target/debug/eyre vote
+cargo new --quiet --vcs none store
+cp crash.hook.rs store/src/main.rs
+(cd store && cargo add --quiet color-eyre@0.6 && cargo build --quiet)
+record hook-eyre-append env RUST_BACKTRACE=0 store/target/debug/eyre append
+record hook-eyre-vote env RUST_BACKTRACE=1 store/target/debug/eyre vote
 erlc crash.erl
 for bug in server process boot; do record erlang-$bug erl -noshell -run crash main $bug; done
 record erlang-script escript crash.beam script

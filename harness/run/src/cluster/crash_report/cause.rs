@@ -2,10 +2,10 @@
 
 use checker::nemesis::{EndCause, reports_memory_error};
 
-use super::detail::glog_frame;
 use super::final_log::{FinalLog, PAUSE_MAX, Printed};
-use super::formats::{Report, SIGNAL, Severity, native_frame};
-use super::signature::{LINES_BEFORE_FRAMES_MAX, pattern};
+use super::formats::{Report, Severity};
+use super::handler::backtraces;
+use super::signature::pattern;
 
 /// A runtime may sum up in its last lines what it has reported long before.
 const LAST_LINES: usize = 10;
@@ -37,25 +37,10 @@ fn has_memory_error(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> bool {
 /// it. The name of a signal needs a backtrace, because a server may also say that it handles it.
 fn has_handled_memory_error(log: &FinalLog<'_>) -> bool {
     let signal = pattern!(r"(?i-u)segmentation fault|sig(?:segv|fpe)|signal:? (?:8|11)\b");
-    let has_backtrace = signals_with_backtrace(log.whole).iter().any(|it| signal.is_match(it));
+    let has_backtrace = backtraces(log.whole).iter().any(|it| signal.is_match(it.signal));
     // These are the words of libc for SIGSEGV.
     let says_so_at_the_end = pattern!(r"Segmentation fault\b").is_match(log.last_moment);
     has_backtrace || says_so_at_the_end && !log.end.is_orderly_shutdown()
-}
-
-/// Lists the lines about a signal that frames follow, with or without symbols.
-fn signals_with_backtrace(log: &str) -> Vec<&str> {
-    let mut signals = Vec::new();
-    let mut latest = None;
-    for (number, line) in log.lines().enumerate() {
-        if native_frame().is_match(line) || glog_frame().is_match(line) {
-            let near = latest.take().filter(|(_, at)| number < at + LINES_BEFORE_FRAMES_MAX);
-            signals.extend(near.map(|(signal, _)| signal));
-        } else if pattern!(SIGNAL).is_match(line) {
-            latest = Some((line, number));
-        }
-    }
-    signals
 }
 
 fn has_panicked(log: &FinalLog<'_>, report: Option<&Report<'_>>) -> bool {
@@ -83,9 +68,9 @@ fn ends_with_fatal_exception(log: &FinalLog<'_>) -> bool {
     let (earlier, rest) = log.last_lines.split_at(place);
     let after_pause = rest.partition_point(|line| rest[0].age <= line.age + PAUSE_MAX);
     let went_on = log.has_news_in_last(rest.len() - after_pause);
-    // The runtime says so if nothing has caught it. Other threads and exit hooks may print later.
-    let was_uncaught = pattern!(r"^Exception in thread |^Node\.js v\d").is_match(log.last_moment);
-    was_uncaught || ends_with_uncaught_traceback(log, earlier) || !went_on
+    // The runtime or its handler says so if nothing has caught it. A shutdown may still follow.
+    let uncaught = pattern!(r"^Exception in thread |^Node\.js v\d|(?i-u:uncaught)");
+    uncaught.is_match(log.last_moment) || ends_with_uncaught_traceback(log, earlier) || !went_on
 }
 
 /// Whether Python itself has printed the last traceback in these lines. That begins at the top of

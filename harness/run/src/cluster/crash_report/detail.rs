@@ -2,13 +2,14 @@
 //!
 //! It follows the signature that 2852b448 wrote, so the known lines of that release still match.
 
+use checker::report::BETWEEN_LINES;
 use checker::report::message::{self, masked};
 use faultline_base::sanitize::shortened;
 
 use super::final_log::{FinalLog, first_lines};
 use super::formats::{REPORT_LINES_MAX, node_frames, rust_frames};
-use super::last_message;
 use super::signature::{Frames, Pattern, message, pattern, source};
+use super::{handler, last_message};
 
 const CHARS_MAX: usize = 400;
 
@@ -50,10 +51,16 @@ pub(super) fn of_log(log: &FinalLog<'_>) -> Option<(String, String)> {
     };
     match report {
         Some((detail, text)) => Some((for_known_line(&detail), text.into())),
-        None if log.has_ended_itself() => last_message::read(log),
-        // A signal such as SIGSEGV comes unannounced, so the last line would differ in each run.
-        None => None,
+        None => without_symbols(log).or_else(|| last_message::read(log)),
     }
+}
+
+/// Reads the backtrace of a signal handler that names no function.
+fn without_symbols(log: &FinalLog<'_>) -> Option<(String, String)> {
+    let backtrace = handler::backtraces(log.shutdown).into_iter().next()?;
+    let mut lines = vec![for_known_line(&backtrace.offsets()?)];
+    lines.extend(last_message::last_lines(log));
+    Some((lines.join(BETWEEN_LINES), first_lines(backtrace.text, REPORT_LINES_MAX).into()))
 }
 
 /// Reads a failed `CHECK` or a `LOG(FATAL)` of glog. Abseil and klog have the same header. Only

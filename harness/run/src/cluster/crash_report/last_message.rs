@@ -4,54 +4,78 @@
 //! their standard output until they exit. A panic hook ends with the same advice for every panic,
 //! so the lines of standard error that were written together with its last one count too.
 
-use checker::report::message::masked;
+use checker::report::message::{masked, without_colours};
 use checker::report::{BETWEEN_LINES, BETWEEN_OUTPUTS};
 
 use super::detail::{for_known_line, rust_position};
 use super::final_log::{FinalLog, LAST_MOMENT, PAUSE_MAX, Printed, has_words};
-use super::signature::pattern;
+use super::formats::{node_frames, rust_frames};
+use super::signature::{Frames, pattern};
 
 /// The most lines before the last one that a signature has.
 const EARLIER_LINES_MAX: usize = 6;
-/// The most of them that are indented. Further ones are mostly frames.
+/// The most of them that are indented, unless its frames can be read.
 const INDENTED_LINES_MAX: usize = 2;
 
 /// Returns the detail of the signature, and the message if it has several lines.
 pub(super) fn read(log: &FinalLog<'_>) -> Option<(String, String)> {
+    let last_lines = last_lines(log)?;
     let errors = with_words(&log.outputs.errors);
-    let output = with_words(&log.outputs.output);
-    let last_lines = [errors.last(), output.last()].into_iter().flatten();
-    let last_lines = last_lines.filter(|line| log.is_new(&line.text));
-    let mut last_lines = Vec::from_iter(last_lines.map(|line| masked(&line.text)));
-    last_lines.dedup();
-    if last_lines.is_empty() {
-        return None;
-    }
-    let last_lines = for_known_line(&last_lines.join(BETWEEN_OUTPUTS));
-
     let message = last_message(&errors);
     let earlier = message.split_last().map_or(&[][..], |(_, earlier)| earlier);
-    let mut lines = Vec::from_iter(telling_lines(log, earlier).into_iter().map(earlier_line));
+    let mut lines = earlier_lines(log, earlier);
     if lines.is_empty() {
         return Some((last_lines, String::new()));
     }
     lines.push(last_lines);
-    let message = Vec::from_iter(message.iter().map(|line| line.text.as_str()));
-    Some((lines.join(BETWEEN_LINES), message.join("\n")))
+    Some((lines.join(BETWEEN_LINES), quote(message)))
+}
+
+/// Returns the last line of each output, if it is new.
+pub(super) fn last_lines(log: &FinalLog<'_>) -> Option<String> {
+    // A signal such as SIGSEGV comes unannounced, so the last line would differ in each run.
+    if !log.has_ended_itself() {
+        return None;
+    }
+    let outputs = [&log.outputs.errors, &log.outputs.output].into_iter();
+    let last = outputs.filter_map(|output| with_words(output).pop());
+    let new = last.filter(|line| log.is_new(&line.text));
+    let mut lines = Vec::from_iter(new.map(|line| masked(&line.text)));
+    lines.dedup();
+    (!lines.is_empty()).then(|| for_known_line(&lines.join(BETWEEN_OUTPUTS)))
 }
 
 /// Chooses the lines of a message for its signature. Those of a start that fails at once precede
 /// the message without a pause, so the last ones count.
-fn telling_lines<'a>(log: &FinalLog<'_>, message: &[&'a Printed]) -> Vec<&'a str> {
+fn earlier_lines(log: &FinalLog<'_>, message: &[&Printed]) -> Vec<String> {
+    let text = Vec::from_iter(message.iter().map(|line| line.text.as_str())).join("\n");
+    let frames = own_frames(&text);
+    let indented_max = if frames.is_some() { 0 } else { INDENTED_LINES_MAX };
     let mut lines = Vec::new();
     let mut indented = 0;
     for line in message.iter().filter(|line| log.is_new(&line.text)) {
         indented += usize::from(is_indented(line));
-        if !is_indented(line) || indented <= INDENTED_LINES_MAX {
-            lines.push(line.text.as_str());
+        if !is_indented(line) || indented <= indented_max {
+            lines.push(earlier_line(&line.text));
         }
     }
+    lines.extend(frames);
     lines.split_off(lines.len().saturating_sub(EARLIER_LINES_MAX))
+}
+
+/// Returns the top frames of a program in Rust or Node.js, as a hook or handler prints them.
+fn own_frames(text: &str) -> Option<String> {
+    let text = without_colours(text);
+    let mut traces = node_frames(&text).into_iter().chain([rust_frames(&text)]);
+    Some(for_known_line(&traces.find(Frames::names_a_function)?.signature("")))
+}
+
+/// Returns a message without the frames of the runtime, which would fill a finding.
+fn quote(message: &[&Printed]) -> String {
+    let frame = pattern!(r"^\s+(?:\d+:|at) ");
+    let lines = message.iter().map(|line| line.text.as_str());
+    let shown = lines.filter(|line| !frame.is_match(line) || own_frames(line).is_some());
+    Vec::from_iter(shown).join("\n")
 }
 
 /// Returns the lines of the last moment that have words. Some loggers of Go add their frames to a

@@ -1,14 +1,15 @@
 //! Reads how a process ended: why, with which signature, and what to quote.
 //!
 //! `cause` gives the end one type, which all rules about exits ask. `formats` has the reports of
-//! each runtime, and `signature` removes what differs between runs. `detail` and `last_message`
-//! tell apart what those do not. Signatures are parts of fingerprints, so a released one must go on
-//! naming its crash.
+//! each runtime, and `signature` removes what differs between runs. `detail`, `handler` and
+//! `last_message` tell apart what those do not. Signatures are parts of fingerprints, so a released
+//! one must go on naming its crash.
 
 mod cause;
 mod detail;
 mod final_log;
 mod formats;
+mod handler;
 mod last_message;
 mod signature;
 #[cfg(test)]

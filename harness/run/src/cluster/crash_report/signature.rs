@@ -9,7 +9,7 @@ use regex::Regex;
 use super::final_log::first_lines;
 
 /// How many frames distinguish a crash, as in ClusterFuzz.
-const FRAMES_MAX: usize = 3;
+pub(super) const FRAMES_MAX: usize = 3;
 /// A stack trace begins within so many lines of its message, or belongs to another one.
 pub(super) const LINES_BEFORE_FRAMES_MAX: usize = 40;
 /// Later words of a message are mostly data.

@@ -210,10 +210,29 @@ fn assertion_was_handled_if_the_process_prints_something_new_after_a_pause() {
         assert_eq!(crash(&format!("{log}shutting down\n")).cause, Some(EndCause::Panic), "{log}");
     }
     let of_thread = format!("Exception in thread Thread-1:\n{in_function}");
-    for uncaught in [python, &of_thread, &samples["java-assert"], &samples["node-assert"]] {
+    let of_handler = format!("uncaughtException\n{}", samples["hook-node-append"]);
+    let [java, node] = [&samples["java-assert"], &samples["node-assert"]];
+    for uncaught in [python, &of_thread, &of_handler, java, node] {
         let log = format!("GET /1\nGET /2\n{uncaught}");
         assert_eq!(crash_after_pause(&log, "cleaned up\n").cause, Some(EndCause::Panic), "{log}");
     }
+}
+
+#[test]
+fn backtrace_without_symbols_is_named_by_its_offsets_below_the_handler() {
+    let log = "Error: signal 11:\n./kv(+0x11d9)[0x55d0c1d9]\n/lib/libc.so.6(+0x3c050)[0x7f3c050]\n\
+               ./kv(+0x1419)[0x55d0c419]\n./kv(+0x14a0)[0x55d0c4a0]\n";
+    let frames = "in kv+0x1419 < kv+0x14a0";
+    assert_eq!(signature(log, &ProcessEnd::Signaled(11), 0).unwrap(), frames);
+    assert_eq!(crash(&format!("{log}aborting\n")).detail.unwrap(), format!("{frames} ↵ aborting"));
+    assert_eq!(crash(log).quote[0], "Error: signal 11:");
+}
+
+#[test]
+fn hook_has_the_frames_of_the_program_in_its_signature_and_its_quote() {
+    let crash = crash(&samples()["hook-eyre-vote"]);
+    assert!(crash.detail.unwrap().contains(" ↵ in store::vote < store::main ↵ "));
+    assert!(crash.quote.iter().any(|line| line.contains("store::vote")));
 }
 
 #[test]

@@ -163,7 +163,11 @@ impl ActiveFault {
         if seen.is_empty() {
             return "no whole request got a response".into();
         }
-        format!("no request matched; there were {seen}{advice}")
+        let more = match kinds.len().saturating_sub(NAMED_MAX) {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        format!("no request matched; there were {seen}{more}{advice}")
     }
 }
 

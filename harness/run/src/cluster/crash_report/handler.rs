@@ -1,0 +1,44 @@
+//! Finds the backtraces that a program's own signal handler prints, even if it has no symbols.
+
+use checker::report::BEFORE_CALLER;
+
+use super::detail::glog_frame;
+use super::formats::{SIGNAL, native_frame};
+use super::signature::{FRAMES_MAX, LINES_BEFORE_FRAMES_MAX, pattern};
+
+/// A backtrace, and the line about a signal or an assertion that precedes it.
+pub(super) struct Backtrace<'a> {
+    pub(super) signal: &'a str,
+    /// The log from that line on.
+    pub(super) text: &'a str,
+}
+
+pub(super) fn backtraces(log: &str) -> Vec<Backtrace<'_>> {
+    let mut backtraces = Vec::new();
+    let mut latest = None;
+    let mut text = log;
+    for (number, line) in log.split_inclusive('\n').enumerate() {
+        if native_frame().is_match(line) || glog_frame().is_match(line) {
+            let near = latest.take().filter(|(_, at)| number < at + LINES_BEFORE_FRAMES_MAX);
+            backtraces.extend(near.map(|(backtrace, _)| backtrace));
+        } else if pattern!(SIGNAL).is_match(line) {
+            latest = Some((Backtrace { signal: line, text }, number));
+        }
+        text = &text[line.len()..];
+    }
+    backtraces
+}
+
+impl Backtrace<'_> {
+    /// Names the frames by their offsets, as in `in kv+0x1419 < kv+0x14a0`. Those of the handler
+    /// itself precede the frame of libc that called it.
+    pub(super) fn offsets(&self) -> Option<String> {
+        let libc = pattern!(r"/lib(?:c|pthread|stdc\+\+)[.-]");
+        let offset = pattern!(r"([^/(\s]+)\((\+0x[0-9a-f]+)\)");
+        let frames = self.text.lines().skip_while(|line| !libc.is_match(line));
+        let frames = frames.take_while(|line| native_frame().is_match(line));
+        let own = frames.filter(|line| !libc.is_match(line)).filter_map(|it| offset.captures(it));
+        let names = Vec::from_iter(own.take(FRAMES_MAX).map(|it| format!("{}{}", &it[1], &it[2])));
+        (!names.is_empty()).then(|| format!("in {}", names.join(BEFORE_CALLER)))
+    }
+}

@@ -107,6 +107,7 @@ pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
         memory(Fatal, pattern!(r"==\d+==ERROR: (\w+Sanitizer): ([\w -]+)"), sanitizer),
         format(Fatal, pattern!(r"^terminate called after throwing an instance of '(.*)'"), cpp),
         memory(Fatal, pattern!(HEAP_CORRUPTION), whole_message),
+        format(Fatal, pattern!(ANY_CORRUPTION), whole_message),
         format(Fatal, pattern!(r"^(?:panic|fatal error|SIG[A-Z]+): .*"), go),
         format(Fatal, pattern!(r"^# A fatal error has been detected by the Java Runtime"), jvm),
         format(Fatal, pattern!(r"^Fatal Python error: (.*)"), python_fatal),
@@ -128,8 +129,9 @@ pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
 /// What glibc prints before it aborts.
 const HEAP_CORRUPTION: &str = r"(?x)
     ^(?:free|malloc|realloc|munmap_chunk|malloc_consolidate)\(\):\ .*
-  | ^double\ free\ or\ corruption | ^corrupted\ (?:size|double-linked).*
-  | ^\*\*\*\ [a-z\ ]+\ detected\ \*\*\*";
+  | ^double\ free\ or\ corruption | ^corrupted\ (?:size\ vs\.|double-linked\ list).*";
+/// Further messages of glibc look like this, but so may those of a program about its own files.
+const ANY_CORRUPTION: &str = r"^corrupted (?:size|double-linked).*|^\*\*\* [a-z ]+ detected \*\*\*";
 /// How Rust, the JVM and Node.js end without memory or stack.
 const OUT_OF_MEMORY: &str = r"(?x)
     has\ overflowed\ its\ stack$ | ^memory\ allocation\ of\ \d+\ bytes\ failed$

@@ -30,15 +30,22 @@ pub(super) fn backtraces(log: &str) -> Vec<Backtrace<'_>> {
 }
 
 impl Backtrace<'_> {
-    /// Names the frames by their offsets, as in `in kv+0x1419 < kv+0x14a0`. Those of the handler
-    /// itself precede the frame of libc that called it.
+    /// Names the top frames of the program by their offsets, as in `in kv+0x1419 < kv+0x14a0`.
     pub(super) fn offsets(&self) -> Option<String> {
         let libc = pattern!(r"/lib(?:c|pthread|stdc\+\+)[.-]");
+        let lines = self.text.lines().skip_while(|line| !native_frame().is_match(line));
+        let frames = Vec::from_iter(lines.take_while(|line| native_frame().is_match(line)));
+        let parts = frames.split(|line| libc.is_match(line)).filter(|part| !part.is_empty());
+        let own = match Vec::from_iter(parts)[..] {
+            // A single frame below libc is `_start`, which calls it.
+            [own] | [own, [_]] => own,
+            // libc has called the handler, whose frames come first.
+            [_, own, ..] => own,
+            [] => return None,
+        };
         let offset = pattern!(r"([^/(\s]+)\((\+0x[0-9a-f]+)\)");
-        let frames = self.text.lines().skip_while(|line| !libc.is_match(line));
-        let frames = frames.take_while(|line| native_frame().is_match(line));
-        let own = frames.filter(|line| !libc.is_match(line)).filter_map(|it| offset.captures(it));
-        let names = Vec::from_iter(own.take(FRAMES_MAX).map(|it| format!("{}{}", &it[1], &it[2])));
+        let offsets = own.iter().filter_map(|line| offset.captures(line)).take(FRAMES_MAX);
+        let names = Vec::from_iter(offsets.map(|it| format!("{}{}", &it[1], &it[2])));
         (!names.is_empty()).then(|| format!("in {}", names.join(BEFORE_CALLER)))
     }
 }

@@ -188,6 +188,8 @@ fn handled_signal_is_a_memory_error_only_if_it_is_sigsegv_or_sigfpe() {
         ("Error: signal 11:\n./kv(+0x11d9)[0x55d0c1d9]\n".into(), EndCause::MemoryError),
         ("*** SIGSEGV (@0x0) received by\n    @ 0x55d0 (unknown)\n".into(), EndCause::MemoryError),
         (format!("signal 6\n#0  0x401000 in on_sigsegv+1c\n{frames}"), EndCause::Panic),
+        ("*** stack smashing detected ***: terminated\n".into(), EndCause::MemoryError),
+        ("*** disk failure detected ***\n".into(), EndCause::Panic),
         ("fatal: Segmentation fault\n".into(), EndCause::MemoryError),
         (format!("handling SIGSEGV\nreceived signal 6\n{frames}"), EndCause::Panic),
     ] {
@@ -226,6 +228,10 @@ fn backtrace_without_symbols_is_named_by_its_offsets_below_the_handler() {
     assert_eq!(signature(log, &ProcessEnd::Signaled(11), 0).unwrap(), frames);
     assert_eq!(crash(&format!("{log}aborting\n")).detail.unwrap(), format!("{frames} ↵ aborting"));
     assert_eq!(crash(log).quote[0], "Error: signal 11:");
+
+    let without_handler = "Assertion failed\n./kv(+0x1419)[0x55d0c419]\n./kv(+0x14a0)[0x55d0c4a0]\n\
+                           /lib/libc.so.6(+0x2724a)[0x7f2724a]\n./kv(+0x1211)[0x55d0c211]\n";
+    assert_eq!(crash(without_handler).detail.unwrap(), frames);
 }
 
 #[test]

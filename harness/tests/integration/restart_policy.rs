@@ -68,3 +68,40 @@ fn node_that_fails_soon_after_each_start_is_no_pass() {
     let start = "[ $0 = 1 ] || { echo up; sleep 0.5; exit 1; }";
     run("always", [start, "exit 1"], 3, &["kept exiting"]);
 }
+
+#[test]
+fn no_step_waits_for_a_node_that_nothing_will_start() {
+    let place = Place::new();
+    // The fifth operation of the client makes the node crash.
+    let system = r#"
+node:
+  program: sh
+  arguments:
+    - -c
+    - 'echo up; until [ "$(sed -n 5p $0/ops)" ]; do sleep 0.05; done; kill -ABRT $$'
+    - "{{ here }}"
+ready: { log: up }
+leader: none
+clients:
+  echo:
+    echo:
+      command: [sh, -c, 'echo op >>$0/ops; printf %s "$1"', "{{ here }}", "{{ value }}"]
+      ok: exit == 0
+      value: output
+"#;
+    place.file("system.yaml", system);
+    let workload = "
+system: { file: system.yaml, nodes: 1 }
+clients: { count: 1, rate: 5/s }
+workload: { kind: echo, keys: 1 }
+duration: 25s
+faults:
+  - at: 0s
+    sequence:
+      - { on: { operations: 20 } }
+      - { on: { ready: n1 }, within: 4m, for: 1s, all_of: [pause: { node: n1 }] }
+";
+    place.run(workload, 1, &["n1 terminated unexpectedly"]);
+    let history = place.read("runs/latest/history.jsonl");
+    assert!(history.contains("n1 has crashed, and nothing will start it"), "{history}");
+}

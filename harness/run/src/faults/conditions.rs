@@ -137,7 +137,9 @@ impl FaultInjector {
     /// Records the conditions (`docs/nemesis-lines.md`) if they have changed. The check `progress`
     /// uses them.
     pub(crate) fn note_conditions(&mut self) {
-        self.running.send_replace(self.system.cluster.running());
+        let running = self.system.cluster.running();
+        self.lost.send_modify(|lost| lost.retain(|node| !running.contains(node)));
+        self.running.send_replace(running);
         self.count_writes_while_stopped();
         self.disk_use.observe(&self.system);
         self.last_members = self.members();

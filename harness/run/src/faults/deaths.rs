@@ -129,6 +129,9 @@ impl FaultInjector {
             self.ended_late.push(exit.clone());
         } else if !exit.is_supervised && !self.has_operator() {
             self.has_lost_node.cancel();
+            if stays_down {
+                self.lost.send_modify(|lost| lost.push(exit.node.clone()));
+            }
         }
     }
 

@@ -30,7 +30,7 @@ impl FaultInjector {
         steering: &Arc<Steering>,
         stop: &CancellationToken,
     ) {
-        let events = Events::new(&self.system, self.running.subscribe());
+        let events = Events::new(&self.system, self.running.subscribe(), self.lost.subscribe());
         let (sender, mut commands) = mpsc::channel(1);
         let began = Instant::now();
         let slow_before = self.system.recorder.slow.total();

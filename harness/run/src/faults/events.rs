@@ -9,7 +9,7 @@ use faultline_net::{LinkName, MessageLinks};
 use faultline_os::disk::FileCalls;
 use faultline_spec::plan::{self, ClusterView, Condition, PlannedFault};
 use faultline_spec::workload::fault::Harm;
-use faultline_spec::workload::{Behind, Layout, RunProgress, Target};
+use faultline_spec::workload::{Behind, Layout, RunProgress, Target, Trigger};
 use faultline_systems::System;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -43,6 +43,7 @@ pub(super) struct Events {
     pub(super) names: Vec<(String, String)>,
     layout: Layout,
     running: watch::Receiver<Vec<String>>,
+    lost: watch::Receiver<Vec<String>>,
     starting: StartingNodes,
     system: Arc<dyn System>,
     /// When clients began.
@@ -75,7 +76,11 @@ impl WaitOutcome {
 
 impl Events {
     /// Observes a system from now on.
-    pub(super) fn new(system: &TestedSystem, running: watch::Receiver<Vec<String>>) -> Self {
+    pub(super) fn new(
+        system: &TestedSystem,
+        running: watch::Receiver<Vec<String>>,
+        lost: watch::Receiver<Vec<String>>,
+    ) -> Self {
         let recorder = system.recorder.clone();
         Self {
             operations_at_start: recorder.completed(),
@@ -87,6 +92,7 @@ impl Events {
             names: Vec::new(),
             layout: system.layout.clone(),
             running,
+            lost,
             starting: system.cluster.starting().clone(),
             system: system.system.clone(),
             start: Instant::now(),
@@ -199,6 +205,23 @@ impl Events {
             }
             tokio::time::sleep(START_PAUSE).await;
         }
+    }
+
+    /// Waits until an event has become impossible, because the node that should get ready has
+    /// crashed. Returns that node.
+    pub(super) async fn ruled_out(&self, event: &Trigger, seed: u64) -> String {
+        let mut lost = self.lost.clone();
+        while let Trigger::Ready(target) = event {
+            let crashed = lost.borrow_and_update().clone();
+            if let Some(node) = self.nodes(target, seed).into_iter().find(|it| crashed.contains(it))
+            {
+                return node;
+            }
+            if lost.changed().await.is_err() {
+                break;
+            }
+        }
+        std::future::pending().await
     }
 
     /// A node that became ready after its start may have stopped working since.

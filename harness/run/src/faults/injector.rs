@@ -86,6 +86,8 @@ pub(crate) struct FaultInjector {
     actions: watch::Sender<Vec<FaultSummary>>,
     /// The nodes that run, for the scheduler.
     pub(super) running: watch::Sender<Vec<String>>,
+    /// The nodes that have crashed, and that nothing will start.
+    pub(super) lost: watch::Sender<Vec<String>>,
 }
 
 pub(super) struct ActiveFault {
@@ -171,6 +173,7 @@ impl FaultInjector {
             has_lost_node: CancellationToken::new(),
             actions: watch::Sender::new(Vec::new()),
             running: watch::Sender::new(Vec::new()),
+            lost: watch::Sender::new(Vec::new()),
         }
     }
 

@@ -252,7 +252,7 @@ impl OccurrenceTask {
         let outcome = match condition {
             Condition::Event(trigger) => {
                 let new = || EventStream::new(self.events.clone(), trigger.clone(), seed(step));
-                let arrival = self.arrival(watched.unwrap_or_else(new), step.within).await;
+                let arrival = self.arrival(watched.unwrap_or_else(new), step).await;
                 self.has_stalled |=
                     arrival.is_err() && matches!(trigger, Trigger::Served(_) | Trigger::Ready(_));
                 arrival.map(|arrival| start.arrivals.push(arrival))
@@ -267,13 +267,19 @@ impl OccurrenceTask {
     }
 
     /// Waits for the next event. With a limit, it records the wait, and fails if the limit passes.
-    async fn arrival(
-        &self,
-        mut stream: EventStream,
-        limit: Option<Duration>,
-    ) -> Result<Arrival, String> {
-        let Some(limit) = limit else { return Ok(stream.next().await) };
+    /// It also fails if the event can no longer come.
+    async fn arrival(&self, mut stream: EventStream, step: &Step) -> Result<Arrival, String> {
         let event = stream.trigger().clone();
+        let next = async {
+            tokio::select! {
+                biased; // A simulation has to repeat itself.
+                arrival = stream.next() => Ok(arrival),
+                node = self.events.ruled_out(&event, seed(step)) => {
+                    Err(format!("{node} has crashed, and nothing will start it"))
+                }
+            }
+        };
+        let Some(limit) = step.within else { return next.await };
         let began = Instant::now();
         let line = || FaultLine::default().event(&event).waited_ns(began.elapsed());
         // The task is dropped when the faults end, and an outage may be in progress then.
@@ -283,16 +289,14 @@ impl OccurrenceTask {
             self.record(Note::Waited, line().missed(&missed).cut_short(true));
         });
         let arrival = match event {
-            Trigger::Served(_) | Trigger::Ready(_) => {
-                self.within_stretched(limit, stream.next()).await
-            }
-            _ => timeout(limit, stream.next()).await,
+            Trigger::Served(_) | Trigger::Ready(_) => self.within_stretched(limit, next).await,
+            _ => timeout(limit, next).await,
         };
         ScopeGuard::into_inner(cut_short); // The wait has ended, so disarm the guard.
 
         let missed =
             |_| format!("waited {} in vain for {}", duration_words(limit), event.describe());
-        let arrival = arrival.map_err(missed);
+        let arrival = arrival.map_err(missed).flatten();
         let line = match &arrival {
             Ok(_) => line().detail("missed", ()),
             Err(missed) => line().missed(missed),

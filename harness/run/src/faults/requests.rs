@@ -68,7 +68,7 @@ impl FaultInjector {
         Requests {
             sender: self.inbox.sender.subscribe(),
             active: self.actions(),
-            events: Events::new(&self.system, self.running.subscribe()),
+            events: Events::new(&self.system, self.running.subscribe(), self.lost.subscribe()),
             starting: self.system.cluster.starting().clone(),
             seed,
             count: AtomicU64::new(0),

@@ -42,6 +42,8 @@ pub struct MergedLog {
     incidents: Vec<u64>,
     /// What led to the first violation, if there is one.
     pub around_violation: Option<Selection>,
+    /// What led to the first violation of each fingerprint.
+    around_kinds: Vec<(String, Selection)>,
     /// The start of the incident with the longest outage.
     worst_incident: u64,
     /// What is missing or inexact.
@@ -122,6 +124,13 @@ impl MergedLog {
         Self::read_within(run, &RunInfo::read(run)?, read_verdict(run)?, LINES_IN_REPORTS)
     }
 
+    /// Lets the violation with this fingerprint count as the first, if the run has one.
+    pub(crate) fn focus_on(&mut self, fingerprint: &str) {
+        if let Some((_, around)) = self.around_kinds.iter().find(|(own, _)| own == fingerprint) {
+            self.around_violation = Some(around.clone());
+        }
+    }
+
     pub(crate) fn of(
         run: &Path,
         info: &RunInfo,
@@ -133,11 +142,15 @@ impl MergedLog {
         let story = Story::of(verdict, &info.nodes);
         let mut caveats = Vec::new();
         let shutdown = events::shutdown(history).unwrap_or(u64::MAX);
-        let around_violation = story.entries.first().map(|first| {
-            let around = Selection::leading_to(first);
+        let mut around_kinds = Vec::new();
+        for entry in &story.entries {
+            let around = Selection::leading_to(entry);
             // What nodes log while they are stopped explains no earlier violation.
-            Selection { to: around.to.min(shutdown.max(first.proof.time.unwrap_or(0))), ..around }
-        });
+            let to = around.to.min(shutdown.max(entry.proof.time.unwrap_or(0)));
+            let fingerprint = verdict.check(entry.check).map(|it| it.fingerprint(entry.proof));
+            around_kinds.push((fingerprint.unwrap_or_default(), Selection { to, ..around }));
+        }
+        let around_violation = around_kinds.first().map(|(_, around)| around.clone());
 
         // Only lines from files are folded, so they get their series before events are added.
         let moment = around_violation.as_ref().map_or(0, |it| it.moment);
@@ -157,6 +170,7 @@ impl MergedLog {
             lines,
             incidents: verdict.incidents.iter().map(|incident| incident.began).collect(),
             around_violation,
+            around_kinds,
             worst_incident: worst.map_or(0, |incident| incident.began),
             caveats,
         };

@@ -1,11 +1,11 @@
 //! The page of a search: for the terminal, and as `summary.md`, `report.html` and `search.json`.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
 use checker::sort::SharedSort;
+use checker::verdict::ExitCode;
 use faultline_base::console::{Screen, counted};
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code, message};
@@ -37,7 +37,7 @@ pub(super) struct Item<'a> {
 /// Returns the page for the terminal. The verdict comes last, where the user looks.
 pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> String {
     let mut text = String::new();
-    for Section { title, items, listing } in sections(summary) {
+    for Section { title, items, listing } in on_terminal(summary) {
         text += &format!("{}\n", line(&title));
         for item in items {
             let path = item.path.map(|path| format!(" {}", directory.join(path).display()));
@@ -113,8 +113,33 @@ fn in_markdown(compared: &Compared<'_, Summary>) -> String {
 }
 
 fn sections(summary: &Summary) -> Vec<Section<'_>> {
-    let findings = summary.variants().into_iter().zip(1..).map(|(it, number)| finding(&it, number));
-    warnings(summary).into_iter().chain(findings).chain(lists(summary, true)).collect()
+    warnings(summary).into_iter().chain(findings(summary)).chain(lists(summary, true)).collect()
+}
+
+/// A pass must say all that it did not show. After a failure, that would push the findings off the
+/// screen.
+fn on_terminal(summary: &Summary) -> Vec<Section<'_>> {
+    if summary.exit_code != ExitCode::Violation {
+        return sections(summary);
+    }
+    let mut sections = Vec::from_iter(warnings(summary));
+    sections.extend(findings(summary).map(|it| Section { listing: None, ..it }));
+    sections.push(suspicions(summary));
+    let unplayed = summary.coverage.iter().filter(|it| it.played == 0);
+    let unplayed = Vec::from_iter(unplayed.map(|it| it.family)).join(", ");
+    let items = Vec::from_iter((!unplayed.is_empty()).then(|| plain(unplayed)));
+    sections.push(Section { title: "Never played".into(), items, listing: None });
+    sections.retain(|section| !section.items.is_empty());
+    sections
+}
+
+fn findings(summary: &Summary) -> impl Iterator<Item = Section<'_>> {
+    summary.variants().into_iter().zip(1..).map(|(it, number)| finding(&it, number))
+}
+
+fn suspicions(summary: &Summary) -> Section<'_> {
+    let title = "Suspicions, which are no findings".into();
+    Section { title, items: notes(&summary.suspicions), listing: None }
 }
 
 /// Returns the warnings. They come first, because they say what the rest is worth.
@@ -129,7 +154,7 @@ pub(super) fn warnings(summary: &Summary) -> Option<Section<'_>> {
 /// Returns the sections after the findings. A page with charts needs no metrics in them.
 pub(super) fn lists(summary: &Summary, with_metrics: bool) -> Vec<Section<'_>> {
     let list = |title: &str, items| Section { title: title.into(), items, listing: None };
-    let mut sections = vec![list("Suspicions, which are no findings", notes(&summary.suspicions))];
+    let mut sections = vec![suspicions(summary)];
     if !summary.coverage.is_empty() {
         sections
             .push(list("Covered", covered(summary, with_metrics).into_iter().map(plain).collect()));
@@ -146,19 +171,17 @@ pub(super) fn lists(summary: &Summary, with_metrics: bool) -> Vec<Section<'_>> {
     sections
 }
 
-/// Shows the first variant in full, and the others in a line each.
+/// Shows the first variant in full, and each further symptom in a line with its command.
 pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> {
     let finding = variants[0];
     let first_seconds = variants.iter().map(|it| it.first_seconds as u64).min().unwrap_or_default();
     let first = humantime::format_duration(Duration::from_secs(first_seconds));
-    let all = variants.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
-    let also = BTreeSet::from_iter(all.filter(|it| !finding.title.starts_with(*it)));
 
     let mut items = vec![Item { steps: &finding.explanation, ..plain(finding.summary.clone()) }];
-    items.extend(also.iter().map(|also| plain(format!("also: {also}"))));
+    items.extend(companions(finding));
     items.extend([
         plain(faults(finding)),
-        plain(format!("first seen after {first}; {}", repeats(finding))),
+        plain(format!("first seen after {first}; {}", frequency(finding, variants))),
     ]);
     if let Some(command) = &finding.command {
         items.push(plain(format!("again: {command}")));
@@ -168,18 +191,22 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
             items.push(Item { path: Some(path), ..plain(text.into()) });
         }
     }
-    items.extend(variants[1..].iter().map(|it| Item {
-        text: format!(
-            "variant{}: {}{}; {}",
-            known(it),
-            difference(it, finding),
-            faults(it),
-            repeats(it)
-        ),
-        steps: &[],
-        path: it.run.as_deref(),
-        again: it.command.as_deref(),
-    }));
+    for (place, it) in variants.iter().enumerate().skip(1) {
+        if !says_more(it, &variants[..place]) {
+            continue;
+        }
+        // Outages of one fingerprint differ only in their summaries.
+        let symptom = if it.is_outage { &it.summary } else { &it.fingerprint };
+        let text =
+            format!("variant{}: {symptom}; {}; {}", known(it), faults(it), frequency(it, variants));
+        items.push(Item {
+            text,
+            steps: &[],
+            path: it.run.as_deref(),
+            again: it.command.as_deref(),
+        });
+        items.extend(companions(it));
+    }
 
     let title = format!("Finding {number}{}: {}", known(finding), finding.title);
     // A workload that was not shrunk fills pages, and one below other variants would seem theirs.
@@ -187,10 +214,27 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     Section { title, items, listing: is_listed.then_some(&finding.workload) }
 }
 
-/// Says what a variant shows, unless the first one has reported it. Outages differ only in that.
-fn difference(variant: &Finding, first: &Finding) -> String {
-    let is_same = variant.fingerprint == first.fingerprint && !variant.is_outage;
-    if is_same { String::new() } else { format!("{}; ", variant.summary) }
+/// Lists the further symptoms that the workload of a finding shows.
+fn companions(finding: &Finding) -> impl Iterator<Item = Item<'_>> {
+    finding.also.iter().map(|also| plain(format!("also: {also}")))
+}
+
+/// Whether a variant has another symptom than the earlier ones, or a workload of its own that has
+/// reproduced it. It may then be another bug.
+fn says_more(variant: &Finding, earlier: &[&Finding]) -> bool {
+    let is_same =
+        |it: &&Finding| it.fingerprint == variant.fingerprint && it.known == variant.known;
+    let is_new = !earlier.iter().any(is_same) || !variant.also.is_empty();
+    is_new || variant.is_outage || variant.reproduced.hits > 0
+}
+
+/// Says how often the search came across a symptom, and how often it reproduced.
+fn frequency(finding: &Finding, variants: &[&Finding]) -> String {
+    let same = variants.iter().filter(|it| it.fingerprint == finding.fingerprint);
+    match same.map(|it| it.seen).sum() {
+        0..=1_u64 => repeats(finding),
+        seen => format!("seen {seen} times; {}", repeats(finding)),
+    }
 }
 
 fn known(finding: &Finding) -> &str {

@@ -1,15 +1,15 @@
 //! Gives violations with one cause one title, and puts the worst first.
 //!
-//! Crashes or outages have one cause if they have one signature. Other violations have one if they
-//! have the same fingerprint, or need the same faults and violate the same check or occur in the
-//! same run.
+//! A crash or an outage is grouped by its signature. Everything else is grouped by the mildest kind
+//! of fault that showed it.
 
-use checker::properties::{commands, invariants, node_logs, state_digests};
-use checker::report::{check_of, is_outage, without_signature};
+use checker::properties::{commands, invariants, node_logs, nodes_alive, state_digests};
+use checker::report::{check_of, is_outage, status_only, without_signature};
 use checker::sort::SharedSort;
 
 use super::data_loss::DATA_LOSS;
 use super::findings::{Findings, Group};
+use super::needs::Harshness;
 use super::verdict::is_suspicion;
 use crate::campaign::Known;
 
@@ -37,17 +37,15 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     }
 
     // The remaining groups stay separate, but those with one cause get the same title.
-    while let Some((title, other)) = link(&groups, known) {
-        for group in groups.iter_mut().filter(|it| are_variants(it, &other, known)) {
-            group.title.clone_from(&title);
+    for place in 0..groups.len() {
+        let group = &groups[place];
+        let mut earlier = groups[..place].iter().filter(|it| are_alike(it, group, known));
+        if let Some(first) = earlier.find(|it| have_one_cause(it, group, findings.groups(), known))
+        {
+            groups[place].title = first.title.clone();
         }
     }
     groups
-}
-
-/// Whether two groups are shown as variants of one finding.
-fn are_variants(one: &Group, other: &Group, known: &Known) -> bool {
-    one.title == other.title && are_alike(one, other, known)
 }
 
 /// Whether two groups count the same for the exit code. A new bug must not get a known one's title.
@@ -109,31 +107,43 @@ fn absorb(first: &mut Group, other: Group) {
     }
 }
 
-/// Finds two findings with one cause. Returns the worse one's title, and a variant of the other.
-fn link(groups: &[Group], known: &Known) -> Option<(String, Group)> {
-    let mut pairs = groups.iter().flat_map(|a| groups.iter().map(move |b| (a, b)));
-    let (a, b) = pairs
-        .find(|(a, b)| a.title != b.title && are_alike(a, b, known) && have_one_cause(a, b))?;
-    let place = |group| groups.iter().position(|it| are_variants(it, group, known));
-    let (worse, other) = if place(a) < place(b) { (a, b) } else { (b, a) };
-    Some((worse.title.clone(), other.clone()))
+fn have_one_cause(one: &Group, other: &Group, all: &[Group], known: &Known) -> bool {
+    match (cause(one, all, known), cause(other, all, known)) {
+        (Cause::Outage, Cause::Outage) => {
+            one.fingerprint == other.fingerprint && one.signature.agrees_with(&other.signature)
+        }
+        (one, other) => one == other,
+    }
 }
 
-fn have_one_cause(one: &Group, other: &Group) -> bool {
-    let is_same_crash = signature(one).is_some() && signature(one) == signature(other);
-    if is_same_crash {
-        return true;
-    }
+#[derive(PartialEq, Eq)]
+enum Cause<'a> {
+    Crash(&'a str),
+    /// Signatures of outages agree without being equal, so the caller compares them.
+    Outage,
+    Fault(Harshness),
+}
 
-    if is_outage(&one.fingerprint) && one.fingerprint == other.fingerprint {
-        return one.signature.agrees_with(&other.signature);
+fn cause<'a>(group: &'a Group, all: &'a [Group], known: &Known) -> Cause<'a> {
+    if group.stall().is_some() || is_outage(&group.fingerprint) {
+        return Cause::Outage;
     }
+    let crash = all.iter().find(|crash| is_line_of(group, crash)).unwrap_or(group);
+    if let Some(signature) = signature(crash) {
+        return Cause::Crash(signature);
+    }
+    let alike = all.iter().filter(|it| are_alike(it, group, known));
+    let showing = alike.filter(|it| it.fingerprint == group.fingerprint);
+    Cause::Fault(showing.map(|it| it.needs.harshness()).fold(group.needs.harshness(), Ord::min))
+}
 
-    // Until its own faults are known, the fewer faults of the other may be all that it needs.
-    let may_shrink_to_same = !other.is_shrunk && one.needs.is_subset(&other.needs);
-    let may_need_same_faults = one.needs == other.needs || may_shrink_to_same;
-    let is_same_anomaly = has_fingerprint(one, &other.fingerprint) || may_need_same_faults;
-    is_same_anomaly && have_one_check(one, other) && loses_data(one) == loses_data(other)
+/// Whether a group is a forbidden line in the run in which a node has crashed.
+fn is_line_of(line: &Group, crash: &Group) -> bool {
+    let run = &line.example.directory;
+    check_of(&line.fingerprint) == node_logs::NAME
+        && check_of(&crash.fingerprint) == nodes_alive::NAME
+        && run.is_some()
+        && *run == crash.example.directory
 }
 
 /// Whether two groups violate the same check. Each invariant and each assertion is a check of its
@@ -148,14 +158,17 @@ fn have_one_check(one: &Group, other: &Group) -> bool {
 }
 
 /// Returns what a crash has in common with others of its cause, at a start or later. A crash that
-/// is also a line of a log has the signature of its exit.
+/// is also a line of a log has the signature of its exit. One bug may end a process in several
+/// ways, so the status counts only if there is nothing else.
 fn signature(group: &Group) -> Option<&str> {
     let is_line = check_of(&group.fingerprint) == node_logs::NAME;
     let fingerprint = match &group.alias {
         Some(alias) if is_line => alias,
         _ => &group.fingerprint,
     };
-    fingerprint.strip_prefix(without_signature(fingerprint)).filter(|rest| !rest.is_empty())
+    let signature = fingerprint.strip_prefix(without_signature(fingerprint))?;
+    let message = status_only(fingerprint).and_then(|status| fingerprint.strip_prefix(status));
+    message.into_iter().chain([signature]).find(|it| !it.is_empty())
 }
 
 fn has_fingerprint(group: &Group, fingerprint: &str) -> bool {

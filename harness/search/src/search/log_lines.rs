@@ -34,21 +34,33 @@ pub(super) fn for_each_with_time(run: &Path, mut visit: impl FnMut(u64, &str)) {
     }
 }
 
-/// Returns the crash messages of a run, except those of nodes that had a reason to crash.
-pub(super) fn crash_messages(run: &Path, exempt: &BTreeSet<&str>) -> Vec<Suspicion> {
+/// The nodes whose crash messages are no news.
+#[derive(Default)]
+pub(super) struct Explained<'a> {
+    /// Their crash is a violation already.
+    pub(super) crashed: BTreeSet<&'a str>,
+    /// They may give up with any error. But an assertion fails only in a state that its author
+    /// thought impossible.
+    pub(super) with_broken_disks: BTreeSet<&'a str>,
+}
+
+/// Returns the crash messages of a run that nothing explains.
+pub(super) fn crash_messages(run: &Path, explained: &Explained<'_>) -> Vec<Suspicion> {
     let mut found = BTreeMap::new();
     for log in std::fs::read_dir(run.join("logs")).into_iter().flatten().flatten() {
         let name = log.file_name().to_string_lossy().into_owned();
         let is_of = |node: &&str| name.strip_prefix(node).is_some_and(|rest| rest.starts_with('.'));
         // Client adapters log here too, but without the number of an incarnation.
         let is_of_node = name.split('.').skip(1).any(|part| part.parse::<u64>().is_ok());
-        if !is_of_node || exempt.iter().any(is_of) {
+        if !is_of_node || explained.crashed.iter().any(is_of) {
             continue;
         }
+        let has_broken_disk = explained.with_broken_disks.iter().any(is_of);
         let text = std::fs::read(log.path()).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         for message in CrashMessage::all(&text).filter(|message| !is_expected(message)) {
-            if found.len() < LINES_MAX {
+            let is_news = !has_broken_disk || is_assertion(&message);
+            if is_news && found.len() < LINES_MAX {
                 let line = sanitize::shortened(&message.text, CHARS_MAX);
                 // Two exceptions of one class differ only in where they were thrown.
                 let place = message.signature.rfind(" in ").map(|at| &message.signature[at..]);
@@ -61,6 +73,10 @@ pub(super) fn crash_messages(run: &Path, exempt: &BTreeSet<&str>) -> Vec<Suspici
     found.into_iter().map(|(group, text)| Suspicion { group, text }).collect()
 }
 
+fn is_assertion(message: &CrashMessage) -> bool {
+    message.signature.to_lowercase().contains("assert")
+}
+
 fn is_expected(message: &CrashMessage) -> bool {
     let class = message.signature.split(' ').next().unwrap_or_default();
     EXPECTED.iter().any(|part| class.contains(part))
@@ -71,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn crash_messages_are_grouped_and_those_of_broken_disks_ignored() {
+    fn crash_messages_are_grouped_and_only_assertions_of_broken_disks_count() {
         let run = tempfile::tempdir().unwrap();
         std::fs::create_dir(run.path().join("logs")).unwrap();
         for (log, text) in [
@@ -82,10 +98,14 @@ mod tests {
                 "Traceback (most recent call last):\n File \"a\", line 1, in f\nBrokenPipeError",
             ),
             ("n2.1.log", "panic: no space left on device\n"),
+            ("n2.2.log", "Assertion failed: entry\n"),
+            ("n3.1.log", "Assertion failed: term\n"),
         ] {
             std::fs::write(run.path().join("logs").join(log), text).unwrap();
         }
-        let found = crash_messages(run.path(), &BTreeSet::from(["n2"]));
-        assert_eq!(Vec::from_iter(found.iter().map(|it| &it.group)), ["panic index out of range"]);
+        let explained = Explained { crashed: ["n3"].into(), with_broken_disks: ["n2"].into() };
+        let found = crash_messages(run.path(), &explained);
+        let groups = Vec::from_iter(found.iter().map(|it| &it.group));
+        assert_eq!(groups, ["Assertion failed entry", "panic index out of range"]);
     }
 }

@@ -35,6 +35,18 @@ enum Role {
     Condition,
 }
 
+/// The kinds of fault, the mildest first. A bug that a mild one shows needs no harsher one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Harshness {
+    NoFault,
+    LostResponse,
+    /// Any other fault that leaves the data as it is.
+    NodeAway,
+    PowerLoss,
+    DiskError,
+    Damage,
+}
+
 impl Needs {
     pub(super) fn of(workload: &Value) -> Self {
         Self::of_rules(workload, list(&workload["faults"]))
@@ -93,6 +105,19 @@ impl Needs {
     /// Returns whether it has each fault that can lose data: power loss, disk faults and damage.
     pub(super) fn losses(&self) -> [bool; 3] {
         ["power_loss", "disk", "damage"].map(|kind| self.has(kind))
+    }
+
+    /// Returns that of its harshest fault.
+    pub(super) fn harshness(&self) -> Harshness {
+        let of_kinds = self.kinds().map(|kind| match kind {
+            REST => Harshness::NoFault,
+            "responses" => Harshness::LostResponse,
+            "power_loss" => Harshness::PowerLoss,
+            "disk" => Harshness::DiskError,
+            "damage" | "wipe" | "replace" => Harshness::Damage,
+            _ => Harshness::NodeAway,
+        });
+        of_kinds.max().unwrap_or(Harshness::NoFault)
     }
 
     /// Returns the kinds of faults, as workloads name them.

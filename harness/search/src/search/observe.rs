@@ -19,11 +19,13 @@ use checker::properties::{
 };
 use checker::report::Report;
 use checker::verdict::{FaultReport, Verdict};
+use checker_timeline::symptoms::Processes;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::STALLED;
 use serde_json::Value;
 
 use super::job::Job;
+use super::log_lines::Explained;
 use super::needs::Needs;
 use super::record::{Outcome, Played, Purpose, Record, Sighting, UnknownCause};
 use super::scenario::{Family, Scenario};
@@ -98,7 +100,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         began = observed.spans.len();
     } else if let (Purpose::Explore(_), Some(directory)) = (job.purpose, run.directory()) {
         // Other clusters have started, so this one may have met a bug.
-        record.suspicions = log_lines::crash_messages(&directory, &BTreeSet::new());
+        record.suspicions = log_lines::crash_messages(&directory, &Explained::default());
     }
 
     if run.was_interrupted {
@@ -161,8 +163,7 @@ impl Observed<'_> {
             self.run_verdict.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
 
-        record.suspicions =
-            log_lines::crash_messages(self.directory, &self.nodes_with_known_crashes());
+        record.suspicions = log_lines::crash_messages(self.directory, &self.explained_crashes());
         record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
         record.suspicions.extend(believed_status(self.run_verdict));
         self.fill_for_purpose(record);
@@ -263,13 +264,14 @@ impl Observed<'_> {
         }
     }
 
-    /// Returns the nodes whose crash messages are no news: a fault or a violation explains them.
-    fn nodes_with_known_crashes(&self) -> BTreeSet<&str> {
-        let mut nodes = BTreeSet::from_iter(self.with_broken_disks());
+    fn explained_crashes(&self) -> Explained<'_> {
+        let mut crashed = BTreeSet::new();
         if self.is_violated(nodes_alive::NAME) {
-            nodes.extend(self.lines(Note::NodeDied).filter_map(|event| event.node.as_deref()));
+            let processes = Processes::of(&self.history);
+            crashed.extend(self.lines(Note::NodeDied).filter_map(|event| event.node.as_deref()));
+            crashed.extend(processes.failed_starts(&self.history).map(|it| it.symptom.node));
         }
-        nodes
+        Explained { crashed, with_broken_disks: self.with_broken_disks() }
     }
 
     /// Whether `node-logs` has a violation for the crash message with this signature.

@@ -81,6 +81,8 @@ pub struct State {
     pub(super) assertions: Assertions,
     pub(super) findings: Findings,
     pub(super) suspicions: BTreeMap<String, Tally>,
+    /// The crash messages that a run without faults has logged and survived, by their groups.
+    pub(super) routine_messages: BTreeMap<String, String>,
     /// Why runs had no verdict.
     pub(super) reasons: BTreeMap<String, Tally>,
     /// The first reasons of the two kinds that keep a search from passing, however rare they are.
@@ -236,6 +238,7 @@ impl State {
         self.add_situations(record);
         self.count_run(record);
         self.note_overhead(record);
+        self.note_routine_messages(record);
         for suspicion in self.suspicions_of(record) {
             tally(&mut self.suspicions, suspicion, record);
         }
@@ -307,6 +310,18 @@ impl State {
         if has_rules && record.outcome == Outcome::Checked && record.violations.is_empty() {
             let own = record.took - record.scenarios.iter().map(|it| it.seconds).sum::<f64>();
             self.overhead = Some(self.overhead.map_or(own, |least| least.min(own)));
+        }
+    }
+
+    /// No fault is to blame for what a system logs while it works. Another shard may have been
+    /// suspicious of it before.
+    fn note_routine_messages(&mut self, record: &Record) {
+        if record.purpose != Purpose::Baseline || record.outcome != Outcome::Checked {
+            return;
+        }
+        for Suspicion { group, text } in &record.suspicions {
+            self.suspicions.remove(group);
+            self.routine_messages.entry(group.clone()).or_insert_with(|| text.clone());
         }
     }
 
@@ -420,6 +435,7 @@ impl State {
 
     fn suspicions_of(&self, record: &Record) -> Vec<Suspicion> {
         let mut suspicions = record.suspicions.clone();
+        suspicions.retain(|it| !self.routine_messages.contains_key(&it.group));
         if let (Some(now), Some(usual)) = (record.copies, self.copies)
             && now < usual
         {

@@ -201,7 +201,8 @@ impl Summary {
         self.conclusion = format!("{error}; {}", self.conclusion);
     }
 
-    /// Returns the variants of each finding. New ones come first, and then those that were shrunk.
+    /// Returns the variants of each finding. New ones come first, then the symptom in the title,
+    /// and then those that were shrunk.
     pub fn variants(&self) -> Vec<Vec<&Finding>> {
         let mut titles = BTreeSet::new();
         let mut groups = Vec::new();
@@ -213,7 +214,8 @@ impl Summary {
             let has_title = |finding: &&Finding| finding.title == first.title;
             let mut variants = Vec::from_iter(self.findings.iter().filter(has_title));
             variants.shared_sort_by_key(|it| {
-                (it.known, !it.shrunk, it.reproduced.hits == 0, it.needs.len())
+                let is_named = it.title.starts_with(&it.fingerprint);
+                (it.known, !is_named, !it.shrunk, it.reproduced.hits == 0, it.needs.len())
             });
             groups.push(variants);
         }
@@ -303,6 +305,9 @@ fn skipped(state: &State) -> BTreeSet<String> {
     let each = state.endings.current().map(|ending| BTreeSet::from_iter(ending.skipped.clone()));
     let mut skipped = each.reduce(|all, next| &all & &next).unwrap_or_default();
     skipped.extend(super::gaps::rare_requests(state));
+    for text in state.routine_messages.values() {
+        skipped.insert(format!("a crash message that the run without faults has too: {text}"));
+    }
     skipped
 }
 

@@ -33,6 +33,17 @@ impl Quotes {
     /// Quotes a run of the campaign or search in `directory`, if it is still there.
     pub(super) fn of_run(directory: &Path, run: &Path, is_open: bool) -> String {
         let Ok(log) = MergedLog::stored(&directory.join(run)) else { return String::new() };
+        Self::highlights(log, run, is_open)
+    }
+
+    /// Quotes what led to one violation of such a run.
+    pub(super) fn of_violation(directory: &Path, run: &Path, fingerprint: &str) -> String {
+        let Ok(mut log) = MergedLog::stored(&directory.join(run)) else { return String::new() };
+        log.focus_on(fingerprint);
+        Self::highlights(log, run, true)
+    }
+
+    fn highlights(log: MergedLog, run: &Path, is_open: bool) -> String {
         let title =
             if log.around_violation.is_some() { "Logs around the violation" } else { "Logs" };
         let quotes = Self { links: format!("{}/", run.display()), log };

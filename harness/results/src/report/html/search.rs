@@ -35,7 +35,7 @@ pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary
     }
     page.extend(text::warnings(summary).map(|it| section(directory, &it)));
     if !summary.findings.is_empty() {
-        page += "<h2>Findings</h2>\n";
+        page += &format!("<h2>Findings</h2>\n{}", contents(summary));
         page.extend(
             summary.variants().iter().zip(1..).map(|(it, number)| finding(directory, it, number)),
         );
@@ -47,6 +47,20 @@ pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary
     page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
+/// Lists the findings, if there are several. Each fills more than a screen.
+fn contents(summary: &Summary) -> String {
+    let findings = summary.variants();
+    if findings.len() < 2 {
+        return String::new();
+    }
+    let mut html = String::new();
+    for (variants, number) in findings.iter().zip(1..) {
+        let title = prose(&text::finding(variants, number).title);
+        html += &format!("<li><a href=\"#finding-{number}\">{title}</a></li>\n");
+    }
+    format!("<ul>{html}</ul>\n")
+}
+
 fn section(directory: &Path, Section { title, items, .. }: &Section<'_>) -> String {
     format!("<h2>{}</h2>\n{}", escape(title), list(directory, items, true))
 }
@@ -54,11 +68,14 @@ fn section(directory: &Path, Section { title, items, .. }: &Section<'_>) -> Stri
 fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
     let Section { title, items, .. } = text::finding(variants, number);
     let finding = variants[0];
-    let mut html = format!("<section class=\"violation\"><h3>{}</h3>\n", prose(&title));
+    let mut html = format!(
+        "<section class=\"violation\" id=\"finding-{number}\"><h3>{}</h3>\n",
+        prose(&title)
+    );
     html += &list(directory, &items, false);
     if let Some(run) = &finding.run {
         html += &(timeline(&directory.join(run)).unwrap_or_default()
-            + &Quotes::of_run(directory, run, true));
+            + &Quotes::of_violation(directory, run, &finding.fingerprint));
     }
     html + &listing("The workload", finding.workload.lines()) + "</section>\n"
 }

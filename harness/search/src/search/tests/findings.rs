@@ -1,10 +1,12 @@
 //! Confirming, shrinking and grouping, against systems that are functions of their workload.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 
 use checker::properties::final_reads;
 use checker::report::Report;
 use checker::verdict::{ExitCode, Verdict};
+use faultline_base::random::stream;
 use serde_json::Value;
 
 use super::{record, workload};
@@ -13,7 +15,7 @@ use crate::search::causes::grouped;
 use crate::search::data_loss::{DATA_LOSS, STALE_READ};
 use crate::search::findings::Group;
 use crate::search::needs::Needs;
-use crate::search::record::{Line, Outcome, Played, Purpose, Record, UnknownCause};
+use crate::search::record::{Line, Outcome, Played, Purpose, Record, Suspicion, UnknownCause};
 use crate::search::scenario::Family;
 use crate::search::stalls::Stall;
 use crate::search::state::State;
@@ -120,9 +122,9 @@ fn causes(state: &State) -> Vec<String> {
 }
 
 #[test]
-fn crashes_with_one_signature_are_one_finding() {
+fn crashes_with_one_signature_are_one_finding_whatever_their_status() {
     let running = "nodes-alive: … terminated unexpectedly with SIGSEGV, in apply";
-    let starting = "nodes-alive: … did not start again with SIGSEGV, in apply";
+    let starting = "nodes-alive: … did not start again with exit code 1, in apply";
     let state = search(&[workload(&[&["kill"]]), workload(&[&["pause"]])], |needs| match needs {
         "kill" => vec![starting],
         "pause" => vec![running],
@@ -135,30 +137,57 @@ fn crashes_with_one_signature_are_one_finding() {
 }
 
 #[test]
-fn anomalies_of_one_check_are_one_finding_and_hide_no_other_check() {
+fn symptoms_that_need_no_fault_are_one_finding_and_hide_none_that_needs_one() {
     let state = search(&[workload(&[&["kill", "pause"]])], |needs| {
         let of_kill = [IMPOSSIBLE, LOST].into_iter().filter(|_| needs.contains("kill"));
         of_kill.chain(["set-full: stale", "state-digests: differ"]).collect()
     });
     let expected = [
         "state-digests: differ; no fault; 0 more".into(),
-        "set-full: stale; no fault; 0 more".into(),
+        "state-digests: differ; no fault; 0 more".into(),
         format!("{LOST}; kill; 1 more"),
     ];
     assert_eq!(causes(&state), expected);
 }
 
 #[test]
-fn anomaly_that_is_not_shrunk_yet_joins_one_that_needs_fewer_faults() {
-    let mut state = search(&[workload(&[&["pause"]])], |needs| {
-        Vec::from_iter(needs.contains("pause").then_some(STALE_READ))
-    });
-    for (faults, fingerprint) in [(["pause", "kill"], IMPOSSIBLE), (["pause", "power_loss"], LOST)]
-    {
-        state.add(&Line::Run(Box::new(record(EXPLORE, &workload(&[&faults]), &[fingerprint]))));
+fn symptoms_share_a_finding_exactly_if_the_same_kind_of_fault_is_the_mildest_that_showed_them() {
+    let faults = [("responses", 1), ("pause", 2), ("kill", 2), ("power_loss", 3), ("damage", 4)];
+    let symptoms = ["set-full: duplicate", "bank: wrong total", "queue: reordered", IMPOSSIBLE];
+    for seed in 0..200 {
+        let mut random = stream(seed, "causes");
+        let mut state = State::default();
+        let mut mildest = BTreeMap::<&str, u8>::new();
+        for _ in 0..6 {
+            let (fault, rank) = *random.pick(&faults).unwrap();
+            let symptom = *random.pick(&symptoms).unwrap();
+            mildest.entry(symptom).and_modify(|it| *it = rank.min(*it)).or_insert(rank);
+            state.add(&Line::Run(Box::new(record(EXPLORE, &workload(&[&[fault]]), &[symptom]))));
+        }
+        let groups = grouped(&state.findings, &Known::default());
+        for one in &groups {
+            for other in &groups {
+                let is_same = mildest[&*one.fingerprint] == mildest[&*other.fingerprint];
+                assert_eq!(one.title == other.title, is_same, "seed {seed}");
+            }
+        }
     }
-    let titles = grouped(&state.findings, &Known::default()).into_iter().map(|it| it.title);
-    assert_eq!(Vec::from_iter(titles), [LOST, STALE_READ, STALE_READ]);
+}
+
+#[test]
+fn message_that_the_run_without_faults_logs_too_is_no_suspicion_in_any_order() {
+    let run = |purpose, groups: &[&str]| {
+        let mut run = record(purpose, &workload(&[]), &[]);
+        let suspicion = |it: &&str| Suspicion { group: it.to_string(), text: it.to_string() };
+        run.suspicions = groups.iter().map(suspicion).collect();
+        Line::Run(Box::new(run))
+    };
+    let runs = [run(Purpose::Baseline, &["KeyError"]), run(EXPLORE, &["KeyError", "IndexError"])];
+    for order in [[0, 1], [1, 0]] {
+        let mut state = State::default();
+        order.into_iter().for_each(|place| state.add(&runs[place]));
+        assert_eq!(Vec::from_iter(state.suspicions.keys()), ["IndexError"]);
+    }
 }
 
 #[test]

@@ -178,7 +178,7 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     let first = humantime::format_duration(Duration::from_secs(first_seconds));
 
     let mut items = vec![Item { steps: &finding.explanation, ..plain(finding.summary.clone()) }];
-    items.extend(companions(finding));
+    items.extend(companions(finding).map(plain));
     items.extend([
         plain(faults(finding)),
         plain(format!("first seen after {first}; {}", frequency(finding, variants))),
@@ -191,22 +191,7 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
             items.push(Item { path: Some(path), ..plain(text.into()) });
         }
     }
-    for (place, it) in variants.iter().enumerate().skip(1) {
-        if !says_more(it, &variants[..place]) {
-            continue;
-        }
-        // Outages of one fingerprint differ only in their summaries.
-        let symptom = if it.is_outage { &it.summary } else { &it.fingerprint };
-        let text =
-            format!("variant{}: {symptom}; {}; {}", known(it), faults(it), frequency(it, variants));
-        items.push(Item {
-            text,
-            steps: &[],
-            path: it.run.as_deref(),
-            again: it.command.as_deref(),
-        });
-        items.extend(companions(it));
-    }
+    items.extend(further_variants(variants));
 
     let title = format!("Finding {number}{}: {}", known(finding), finding.title);
     // A workload that was not shrunk fills pages, and one below other variants would seem theirs.
@@ -214,23 +199,46 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     Section { title, items, listing: is_listed.then_some(&finding.workload) }
 }
 
+/// Lists the variants after the first, and counts those that say nothing new.
+fn further_variants<'a>(variants: &[&'a Finding]) -> Vec<Item<'a>> {
+    let mut items = Vec::new();
+    for (place, it) in variants.iter().enumerate().skip(1) {
+        if !says_more(it, &variants[..place]) {
+            continue;
+        }
+        // Outages of one fingerprint differ only in their summaries.
+        let symptom = if it.is_outage { &it.summary } else { &it.symptom };
+        let mut parts = vec![format!("variant{}: {symptom}", known(it))];
+        parts.extend(companions(it));
+        parts.extend([faults(it), frequency(it, variants)]);
+        parts.extend(it.run.is_some().then(|| "see".into()));
+        let item = plain(parts.join("; "));
+        items.push(Item { path: it.run.as_deref(), again: it.command.as_deref(), ..item });
+    }
+    let omitted = (variants.len() - 1 - items.len()) as u64;
+    if omitted > 0 {
+        let count = counted(omitted, "more variant");
+        items.push(plain(format!("{count} that never reproduced: see `search.json`")));
+    }
+    items
+}
+
 /// Lists the further symptoms that the workload of a finding shows.
-fn companions(finding: &Finding) -> impl Iterator<Item = Item<'_>> {
-    finding.also.iter().map(|also| plain(format!("also: {also}")))
+fn companions(finding: &Finding) -> impl Iterator<Item = String> {
+    finding.also.iter().map(|also| format!("also: {also}"))
 }
 
 /// Whether a variant has another symptom than the earlier ones, or a workload of its own that has
 /// reproduced it. It may then be another bug.
 fn says_more(variant: &Finding, earlier: &[&Finding]) -> bool {
-    let is_same =
-        |it: &&Finding| it.fingerprint == variant.fingerprint && it.known == variant.known;
+    let is_same = |it: &&Finding| it.symptom == variant.symptom && it.known == variant.known;
     let is_new = !earlier.iter().any(is_same) || !variant.also.is_empty();
     is_new || variant.is_outage || variant.reproduced.hits > 0
 }
 
 /// Says how often the search came across a symptom, and how often it reproduced.
 fn frequency(finding: &Finding, variants: &[&Finding]) -> String {
-    let same = variants.iter().filter(|it| it.fingerprint == finding.fingerprint);
+    let same = variants.iter().filter(|it| it.symptom == finding.symptom);
     match same.map(|it| it.seen).sum() {
         0..=1_u64 => repeats(finding),
         seen => format!("seen {seen} times; {}", repeats(finding)),

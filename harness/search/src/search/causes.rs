@@ -18,7 +18,9 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut all = findings.groups().to_vec();
     // The first of a cause gives it its title and its workload.
     all.shared_sort_by_key(|it| {
-        (has_fault(it), !loses_data(it), !diverges(it), !it.is_reproduced())
+        // Only a title shows programs that a stale read is a loss of data.
+        let is_labelled = it.fingerprint == DATA_LOSS;
+        (has_fault(it), !is_labelled, !loses_data(it), !diverges(it), !it.is_reproduced())
     });
 
     // Merge repetitions and further symptoms into the first group of their cause.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::report::{Warning, without_detail};
+use checker::report::{Warning, with_outage_signature, without_detail};
 use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
@@ -73,6 +73,9 @@ pub struct Finding {
     /// What was violated. Reports show those with the same title as variants of one finding.
     pub title: String,
     pub fingerprint: String,
+    /// Its own title. Unlike the fingerprint, that tells a loss of data from other stale reads.
+    #[serde(skip)]
+    pub symptom: String,
     /// The fingerprints that come with it.
     pub also: BTreeSet<String>,
     pub summary: String,
@@ -214,7 +217,7 @@ impl Summary {
             let has_title = |finding: &&Finding| finding.title == first.title;
             let mut variants = Vec::from_iter(self.findings.iter().filter(has_title));
             variants.shared_sort_by_key(|it| {
-                let is_named = it.title.starts_with(&it.fingerprint);
+                let is_named = it.title == it.symptom;
                 (it.known, !is_named, !it.shrunk, it.reproduced.hits == 0, it.needs.len())
             });
             groups.push(variants);
@@ -225,7 +228,7 @@ impl Summary {
     /// Returns every line of `--allow-known` that would accept one of the findings.
     pub fn known_lines(&self) -> BTreeSet<String> {
         let lines = |finding: &Finding| {
-            let mut all = vec![finding.fingerprint.as_str(), finding.title.as_str()];
+            let mut all = vec![finding.fingerprint.as_str(), finding.symptom.as_str()];
             all.extend(finding.also.iter().map(String::as_str));
             all.push(without_detail(&finding.fingerprint));
             if finding.known && is_stale_read(&finding.fingerprint) {
@@ -256,6 +259,7 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
     Finding {
         known: group.is_known(known),
         fingerprint: group.printed_fingerprint(),
+        symptom: with_outage_signature(&group.fingerprint, &group.signature),
         is_outage: group.stall().is_some(),
         summary: group.example.summary,
         explanation: group.example.explanation,

@@ -28,7 +28,9 @@ fn last_wait(history: &History) -> Option<Range<u64>> {
     let heal = history.phase("heal")?.time;
     let end = history.phase("final-reads")?.time;
     if let Some((stopped, _)) = Throughput::of(history) {
-        return Some(stopped..end);
+        // Otherwise the harness has given up, and the outage goes on during that wait.
+        let has_served = begun_between(history, heal, stopped).any(|it| is_served(&it));
+        return has_served.then_some(stopped..end);
     }
 
     // Without that line, they were stopped after their last request, and after those successes.

@@ -141,13 +141,13 @@ fn leader_that_returns_after_a_kill_is_recorded_again() {
 
 #[test]
 fn hook_that_may_have_run_is_reported_and_scheduled_for_a_replay() {
-    let Some(place) = cluster(PROBE) else { return };
     let hooks = "  slow: { command: [sleep, '600'] }\n  \
         partial: { command: [test, '{{ node.name }}', '!=', n2] }\n  promote:";
-    place.file("system.yaml", &place.read("system.yaml").replace("  promote:", hooks));
     for (hook, is_possible) in
         [("slow, node: n1", true), ("partial, node: all", true), ("partial, node: n2", false)]
     {
+        let Some(place) = cluster(PROBE) else { return };
+        place.file("system.yaml", &place.read("system.yaml").replace("  promote:", hooks));
         let faults = format!("[{{ at: 500ms, for: 1ms, all_of: [hook: {{ name: {hook} }}] }}]");
         place.file("w.yaml", &workload("leader", "read: 1, write: 1", &faults));
         let output = check(&place, &["run", "w.yaml", "--full"], 3, &[]);

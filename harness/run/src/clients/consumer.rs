@@ -42,18 +42,14 @@ impl ClientProcess {
         while let Some(Forgotten { message, process, node, ack }) = self.forgotten.pop_front() {
             if self.undelivered.last_receiver(message) == Some(process) {
                 self.turn_to(Some(&node));
-                self.perform_as(process, ack).await;
+                // Without a response, the connection that knew the other tags may be gone.
+                if self.perform_as(process, ack).await.event_type == EventType::Info {
+                    self.forgotten.retain(|delivery| delivery.node != node);
+                }
                 return true;
             }
         }
         false
-    }
-
-    /// Gives up the forgotten deliveries of the node that was asked last. After an error, the
-    /// connection that knew their tags may be gone, and an ack could hide that they were lost.
-    pub(super) fn give_up_forgotten(&mut self) {
-        let node = self.target().to_string();
-        self.forgotten.retain(|delivery| delivery.node != node);
     }
 
     /// Commits the last entry that a consumer got from each of its keys, and reads the offset back.

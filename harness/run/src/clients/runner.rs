@@ -230,12 +230,8 @@ impl ClientProcess {
             acknowledged.note(operation, outcome);
         }
 
-        let is_ok = outcome.event_type == EventType::Ok;
-        if !is_ok {
-            self.give_up_forgotten();
-        }
-
         // Update the recent writes, which the reads of other clients follow.
+        let is_ok = outcome.event_type == EventType::Ok;
         let followed = self.follows.take();
         if let Some(key) = followed
             && !is_ok

@@ -74,6 +74,15 @@ fn results_before_merge(place: &Place, directory: &str) -> Value {
     serde_json::from_str(&results.replace(&format!("run {directory}/"), "run search/")).unwrap()
 }
 
+/// The message of `degraded` has its parts in another order since 570dc957.
+fn without_new_wording(warning: &Value) -> Value {
+    let mut warning = warning.clone();
+    if warning["name"] == "degraded" {
+        warning["message"].take();
+    }
+    warning
+}
+
 #[test]
 fn released_runs_keep_their_verdicts_counts_and_fields() {
     let runs_of = |release| RUNS.map(|(run, code, _)| (format!("{release}/{run}"), code));
@@ -113,7 +122,8 @@ fn assert_kept(then: &Value, now: &Value, path: &str) {
         (Value::Array(then), Value::Array(now)) if path.ends_with(".warnings") => {
             // Earlier releases gave `low-rate` also to runs that had tested enough.
             let is_kept = |it: &&Value| it["name"] != "low-rate" || now.contains(it);
-            assert_eq!(Vec::from_iter(then.iter().filter(is_kept)), Vec::from_iter(now), "{path}");
+            let then = Vec::from_iter(then.iter().filter(is_kept).map(without_new_wording));
+            assert_eq!(then, Vec::from_iter(now.iter().map(without_new_wording)), "{path}");
         }
         (Value::Array(then), Value::Array(now))
             if path.ends_with(r#""linearizable".violations"#) =>
@@ -130,6 +140,13 @@ fn assert_kept(then: &Value, now: &Value, path: &str) {
                     assert_kept(then, now, &format!("{path}.{}", then["key"]));
                 }
             }
+        }
+        (Value::Array(then), Value::Array(now))
+            if path.contains(r#""progress".violations"#) && path.ends_with(".operations") =>
+        {
+            // Earlier releases left out the first attempts of an outage.
+            assert!(now[0]["invoked"].as_u64() <= then[0]["invoked"].as_u64(), "{path}");
+            assert_eq!(then[1..], now[1..], "{path}");
         }
         (Value::Array(then), Value::Array(now)) => {
             assert_eq!(then.len(), now.len(), "{path}");

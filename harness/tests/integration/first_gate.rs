@@ -128,6 +128,27 @@ fn skeleton_of_an_adapter_runs_and_says_what_it_lacks() {
 }
 
 #[test]
+fn doctor_shows_the_response_that_took_a_message_in_a_wrong_form() {
+    if !installed("python3") || !has_namespaces() {
+        return;
+    }
+    let place = Place::new();
+    let new = ["new", "--client", "adapter", "--kind", "broker", "--port", "8000"];
+    check(&place, &[&new[..], &["--", "python3 -m http.server 8000"]].concat(), 0, &[]);
+    let adapter = place
+        .read("adapter.py")
+        .replacen("# return {}", "queue.append(request['value']); return {}", 1)
+        .replace(
+            r#"# return {"value":["d7",1]}"#,
+            "return {'value': queue.pop() if queue else None}",
+        )
+        .replace("import sys\n", "import sys\nqueue = []\n");
+    place.file("adapter.py", &adapter);
+    let words = [r#""type":"receive_ok","value":4242"#, "[delivery, value]"];
+    check(&place, &["doctor", "system.yaml"], 3, &words);
+}
+
+#[test]
 fn generated_gate_passes_the_reference_node_and_finds_lost_writes() {
     let place = Place::new();
     check(&place, &["new", "gate.yaml"], 0, &[]);

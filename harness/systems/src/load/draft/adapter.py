@@ -26,16 +26,7 @@ def connect(address: str, port: int) -> Any:
 
 def perform(connection: Any, request: dict[str, Any]) -> dict[str, Any]:
     """Returns the result of an operation. Values are integers."""
-    # The requests look like these:
-    # @EXAMPLES@
-    if request["type"] == "read":
-        # value = connection.get(request["key"])
-        # return {"value": None if value is None else int(value)}   # None for a missing key
-        return NOT_SUPPORTED
-    if request["type"] == "write":
-        # connection.set(request["key"], request["value"])
-        # return {}
-        return NOT_SUPPORTED
+    # @BRANCHES@
     return NOT_SUPPORTED
 
 

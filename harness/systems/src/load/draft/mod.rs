@@ -1,5 +1,6 @@
 //! Generates the YAML of a new workload and of a new system file, with comments for the user.
 
+mod adapter;
 mod server;
 mod steps;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The text of a new system file, and the skeleton of a client adapter.
+//! The text of a new system file.
 //!
 //! A comment that begins with `# ` is prose. One without the blank is YAML that the user can turn
 //! on, and a test does so.
@@ -9,7 +9,7 @@ use clap::ValueEnum;
 use faultline_spec::plan::Operation;
 use faultline_spec::workload::ObjectKind;
 
-use crate::system_file::clients::{bodies, template_names};
+use crate::system_file::clients::template_names;
 
 /// The name of the adapter, which stands beside the system file.
 pub const ADAPTER_FILE: &str = "adapter.py";
@@ -75,11 +75,7 @@ impl ServerDraft<'_> {
         if self.protocol != Protocol::Adapter {
             return None;
         }
-        let mut examples = Vec::new();
-        for operation in self.operations() {
-            examples.push(format!("    #   {}\n", bodies::request(&operation)));
-        }
-        Some(include_str!("adapter.py").replace("    # @EXAMPLES@\n", &examples.concat()))
+        Some(super::adapter::skeleton(&self.operations()))
     }
 
     fn node(&self) -> String {
@@ -242,7 +238,7 @@ leader: none
 const HTTP_LEADER: &str = r#"leader:
   http: { url: "http://{{ node.address }}:@PORT@/status" }
   leads: body.role == "leader"
-  #term: body.term   # checks that no term has two leaders
+  #term: body.term   # checks that no term has two leaders; read it atomically with the role
 "#;
 
 const REDIS_LEADER: &str = r#"leader:

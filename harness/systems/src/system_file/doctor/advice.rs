@@ -16,7 +16,8 @@ use crate::system_file::ClientSpec;
 use crate::system_file::response::is_error;
 
 const VALUE_FORMS: &str = "`value` must give an integer for a register or a counter, a list of \
-    them for a set, and none for a missing key. docs/system-clients.md has the other operations.";
+    them for a set, [delivery, value] for `receive`, and none for a missing key. \
+    docs/system-clients.md has the other operations.";
 
 /// Advises on the client of one kind of object.
 pub(super) struct Adviser<'a> {
@@ -190,7 +191,8 @@ pub(super) fn lost_in_restart() -> Surprise {
         .advise("Let the server keep its data in {{ node.data }}, and turn on its persistence.")
         .advise("If it does so already, this is a bug of the server, and the gate will fail.")
         .advise(
-            "If it is meant to forget, the file works: delete the gate's crashes and power loss.",
+            "If it is meant to forget, the file works: delete the gate's crashes, power loss and \
+             disk faults.",
         )
 }
 

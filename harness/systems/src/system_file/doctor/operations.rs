@@ -124,6 +124,10 @@ impl<'a> Doctor<'a> {
             self.show_attempt(session, &first);
             return Ok(first.outcome.value);
         }
+        if first.may_have_taken() {
+            self.show_attempt(session, &first);
+            return Err(session.adviser().read_back(&missing, &written, &first));
+        }
 
         let present = self.perform(session, read).await;
         if !present.is_expected() {
@@ -370,7 +374,14 @@ impl Attempt {
     }
 
     fn is_worth_repeating(&self) -> bool {
-        !self.is_expected() && self.trial.may_repeat(&self.outcome)
+        !self.is_expected() && !self.may_have_taken() && self.trial.may_repeat(&self.outcome)
+    }
+
+    /// Whether the response may have had an element of a queue, in a form that is not understood. A
+    /// repetition would find the queue empty, and hide that response.
+    fn may_have_taken(&self) -> bool {
+        self.outcome.cause == Some(Cause::NotUnderstood)
+            && matches!(self.trial.operation.action, Action::Dequeue | Action::Receive(_))
     }
 }
 

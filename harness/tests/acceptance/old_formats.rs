@@ -74,11 +74,14 @@ fn results_before_merge(place: &Place, directory: &str) -> Value {
     serde_json::from_str(&results.replace(&format!("run {directory}/"), "run search/")).unwrap()
 }
 
-/// The message of `degraded` has its parts in another order since 570dc957.
+/// Gives a warning the wording of 570dc957, in which `degraded` had the same parts in another order
+/// and named no fault.
 fn without_new_wording(warning: &Value) -> Value {
     let mut warning = warning.clone();
-    if warning["name"] == "degraded" {
-        warning["message"].take();
+    let message = warning["message"].as_str().unwrap_or_default();
+    let parts = message.strip_prefix("degraded since ").and_then(|it| it.split_once("): "));
+    if let Some((figures, time)) = parts.and_then(|(_, rest)| rest.rsplit_once("; ")) {
+        warning["message"] = format!("{time} ({figures})").into();
     }
     warning
 }
@@ -122,7 +125,7 @@ fn assert_kept(then: &Value, now: &Value, path: &str) {
         (Value::Array(then), Value::Array(now)) if path.ends_with(".warnings") => {
             // Earlier releases gave `low-rate` also to runs that had tested enough.
             let is_kept = |it: &&Value| it["name"] != "low-rate" || now.contains(it);
-            let then = Vec::from_iter(then.iter().filter(is_kept).map(without_new_wording));
+            let then = Vec::from_iter(then.iter().filter(is_kept).cloned());
             assert_eq!(then, Vec::from_iter(now.iter().map(without_new_wording)), "{path}");
         }
         (Value::Array(then), Value::Array(now))

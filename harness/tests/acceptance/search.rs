@@ -75,7 +75,7 @@ fn search_survives_a_kill_finds_the_crash_point_and_writes_a_workload_that_shows
 
     let words = ["Finding 1: ", "(at write of value)", "FAIL  store: "];
     check(&place, &["merge", "search", "--out", "whole"], 1, &words);
-    assert!(place.read("whole/summary.md").contains("To search more"));
+    assert!(place.read("whole/summary.md").contains(r"no \`hooks\`"));
     let summary: Value = serde_json::from_str(&place.read("whole/search.json")).unwrap();
     let path = |key: &str| format!("whole/{}", summary["findings"][0][key].as_str().unwrap());
     assert!(place.path().join(path("bundle")).is_file(), "{summary}");

@@ -70,13 +70,14 @@ impl<'a> Explainer<'a> {
         faults: &'a [FaultReport],
         incidents: &'a [Incident],
     ) -> Self {
+        let timeline = Timeline::of(history);
         Self {
             history,
             faults,
             injections: by_fault(history, Stage::Plan),
             incidents,
-            operations: Operations::of(history),
-            gaps: Timeline::of(history).gaps(Selection::All, MOMENT),
+            operations: Operations::of(&timeline),
+            gaps: timeline.gaps(Selection::All, MOMENT),
             periods: periods_of_faults(history),
             roles: Roles::of(history),
             node_lines: NodeLines::read(directory),

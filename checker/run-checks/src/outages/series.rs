@@ -2,14 +2,15 @@
 //!
 //! For example, a fault destroys one key. Its reads fail from then on, while other operations
 //! succeed, until a later fault stops those too. The outage began with the first fault. So each
-//! kind of operation has a *series* of failures on all keys, and one on each key.
+//! kind of operation has a *series* of failures on all keys, and one on each key. They are an index
+//! of the requests of the [`Timeline`], which says what a success is.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use checker_base::history::{History, NEVER, ValueId, View};
+use checker_base::history::{Outcome, ValueId, View};
+use checker_timeline::outages::{Selection, Timeline};
 use checker_timeline::pauses::united;
-use checker_timeline::responses::is_served;
 
 use super::messages::Parts;
 use crate::incidents::Incident;
@@ -27,19 +28,18 @@ pub(super) struct Group<'a> {
 
 /// How the operations of a group ended.
 #[derive(Default)]
-struct Outcomes {
+struct Outcomes<'a> {
     /// When those completed that were served, in order.
     served: Vec<u64>,
     /// The others, in order of invocation.
-    failed: Vec<Failure>,
+    failed: Vec<Failure<'a>>,
 }
 
 #[derive(Clone, Copy)]
-struct Failure {
+struct Failure<'a> {
     invoked: u64,
     ended: u64,
-    /// Its position among the operations.
-    place: usize,
+    operation: View<'a>,
 }
 
 /// The first failure of an outage.
@@ -52,50 +52,46 @@ pub(super) struct Beginning<'a> {
 
 /// The operations of a history by group.
 pub(super) struct Operations<'a> {
-    history: &'a History,
-    groups: BTreeMap<Group<'a>, Outcomes>,
+    groups: BTreeMap<Group<'a>, Outcomes<'a>>,
     /// When each key first served an operation of any kind.
     first_served: BTreeMap<ValueId, u64>,
     /// The failures of all groups, in order of invocation.
-    failed: Vec<Failure>,
+    failed: Vec<Failure<'a>>,
 }
 
 impl<'a> Operations<'a> {
-    pub(super) fn of(history: &'a History) -> Self {
-        let mut groups = BTreeMap::<_, Outcomes>::new();
+    pub(super) fn of(timeline: &Timeline<'a>) -> Self {
+        let mut groups = BTreeMap::<_, Outcomes<'_>>::new();
         let mut first_served = BTreeMap::new();
         let mut failed = Vec::new();
-        for (place, (operation, end)) in history.views().zip(history.ends()).enumerate() {
-            let invoked = operation.invoked_time();
-            // An operation that was open when the run ended has not failed yet.
-            if end == NEVER || operation.failed_as_planned() {
-                continue;
-            }
-            let ended = history.time(end as usize);
-            let failure = Failure { invoked, ended, place };
-            if is_served(&operation) {
-                first_served.entry(operation.operation().key).or_insert(ended);
+        // An operation that was open when the run ended has not failed yet.
+        let ended = timeline.waits(Selection::All).filter(|(it, _)| it.outcome() != Outcome::Open);
+        for (operation, wait) in ended {
+            let failure = Failure { invoked: wait.start, ended: wait.end, operation };
+            let is_success = timeline.is_success(&operation);
+            if is_success {
+                first_served.entry(operation.operation().key).or_insert(wait.end);
             } else {
                 failed.push(failure);
             }
             for group in Group::all_of(operation) {
                 let outcomes = groups.entry(group).or_default();
-                if is_served(&operation) {
-                    outcomes.served.push(ended);
+                if is_success {
+                    outcomes.served.push(wait.end);
                 } else {
                     outcomes.failed.push(failure);
                 }
             }
         }
         groups.values_mut().for_each(|outcomes| outcomes.served.sort_unstable());
-        Self { history, groups, first_served, failed }
+        Self { groups, first_served, failed }
     }
 
     /// Returns the groups that failed during a time, and were never served in it. One that has
     /// never worked, such as an operation that the system lacks, is no part of an outage.
     pub(super) fn unserved(&self, time: &Range<u64>) -> BTreeSet<Group<'a>> {
         let failures = invoked_during(&self.failed, time).iter();
-        let groups = failures.flat_map(|it| Group::all_of(self.history.view(it.place)));
+        let groups = failures.flat_map(|it| Group::all_of(it.operation));
         let mut groups = BTreeSet::from_iter(groups);
         groups.retain(|group| {
             let served = &self.groups[group].served;
@@ -127,7 +123,7 @@ impl<'a> Operations<'a> {
         groups: &BTreeSet<Group<'a>>,
         time: &Range<u64>,
     ) -> Vec<View<'a>> {
-        let all = invoked_during(&self.failed, time).iter().map(|it| self.history.view(it.place));
+        let all = invoked_during(&self.failed, time).iter().map(|it| it.operation);
         all.filter(|it| Group::all_of(*it).iter().any(|group| groups.contains(group))).collect()
     }
 
@@ -139,7 +135,7 @@ impl<'a> Operations<'a> {
         incidents: &[Incident],
     ) -> Option<Beginning<'a>> {
         let starts = groups.iter().filter_map(|it| self.first_failure(it, time.start, incidents));
-        let Failure { invoked, ended, place } = starts.min_by_key(|it| it.invoked)?;
+        let Failure { invoked, ended, operation } = starts.min_by_key(|it| it.invoked)?;
 
         // A fault also fails the operations that are in flight when it begins.
         let next = incidents.partition_point(|incident| incident.began <= invoked);
@@ -148,11 +144,16 @@ impl<'a> Operations<'a> {
             Some(next) if !is_in_incident && next.began <= ended => next.began,
             _ => invoked,
         };
-        Some(Beginning { time, operation: self.history.view(place), ended })
+        Some(Beginning { time, operation, ended })
     }
 
     /// Returns the first failure of the series that a group was in at a time.
-    fn first_failure(&self, group: &Group<'a>, at: u64, incidents: &[Incident]) -> Option<Failure> {
+    fn first_failure(
+        &self,
+        group: &Group<'a>,
+        at: u64,
+        incidents: &[Incident],
+    ) -> Option<Failure<'a>> {
         let Outcomes { served, failed } = &self.groups[group];
         let mut since = served[..served.partition_point(|it| *it <= at)].last().copied();
         // Some stores refuse to read a key until it has been written.
@@ -196,7 +197,7 @@ impl<'a> Group<'a> {
     }
 }
 
-impl Outcomes {
+impl Outcomes<'_> {
     /// Lists the times between two successes in which an operation failed. The last has no end if
     /// no success follows.
     fn series(&self) -> impl Iterator<Item = Range<u64>> {
@@ -212,7 +213,7 @@ impl Outcomes {
     }
 }
 
-fn invoked_during<'a>(failures: &'a [Failure], time: &Range<u64>) -> &'a [Failure] {
+fn invoked_during<'a, 'b>(failures: &'b [Failure<'a>], time: &Range<u64>) -> &'b [Failure<'a>] {
     let later = &failures[failures.partition_point(|it| it.invoked < time.start)..];
     &later[..later.partition_point(|it| it.invoked < time.end)]
 }

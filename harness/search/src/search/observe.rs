@@ -19,6 +19,7 @@ use checker::properties::{
 };
 use checker::report::Report;
 use checker::verdict::{FaultReport, Verdict};
+use checker_timeline::outages::Gaps;
 use checker_timeline::symptoms::Processes;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::STALLED;
@@ -51,6 +52,8 @@ struct Observed<'a> {
     was_interrupted: bool,
     /// A cache, because finding it reads the logs.
     stall: OnceCell<Option<Sighting>>,
+    /// A cache of the times without an acknowledged write.
+    write_gaps: OnceCell<Gaps>,
 }
 
 /// Returns the record of a run that ended so many seconds into the search.
@@ -95,6 +98,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
             history,
             was_interrupted: run.was_interrupted,
             stall: OnceCell::new(),
+            write_gaps: OnceCell::new(),
         };
         observed.fill(&mut record);
         began = observed.spans.len();

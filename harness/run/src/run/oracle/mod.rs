@@ -57,12 +57,13 @@ impl Findings {
     fn test(&mut self, seed: u64, directory: &Path) {
         let script = Script::random(seed);
         let (change, changed) = script.changed();
-        let before = self.test_alone(&script, directory);
-        let after = self.test_alone(&changed, directory);
+        let (before, _) = self.test_alone(&script, directory);
+        let (after, file_may_be_wrong) = self.test_alone(&changed, directory);
+        let at_least = if file_may_be_wrong { before.min(Grade::Doubt) } else { before };
 
         // The other changes leave the truth as it is, so each run was compared with that.
         match change {
-            Change::LongerTrouble if after < before => {
+            Change::LongerTrouble if after < at_least => {
                 self.fail(&script, "a longer outage got a better verdict");
             }
             Change::Noise if after == Grade::Pass && before != Grade::Pass => {
@@ -72,8 +73,8 @@ impl Findings {
         }
     }
 
-    /// Returns the result of the whole run.
-    fn test_alone(&mut self, script: &Script, directory: &Path) -> Grade {
+    /// Returns the result of the whole run, and whether it may be due to the system file.
+    fn test_alone(&mut self, script: &Script, directory: &Path) -> (Grade, bool) {
         let played = play(script, directory);
         let oracle = Oracle { script, log: &played.log, next_rule: played.next_rule };
         let right = oracle.right_grades();
@@ -100,7 +101,7 @@ impl Findings {
         if let Some(what) = wrong_figure(&oracle, &played.verdict) {
             self.fail(script, what);
         }
-        of_whole_run(&played.verdict)
+        (of_whole_run(&played.verdict), oracle.file_may_be_wrong())
     }
 
     fn fail(&mut self, script: &Script, what: &str) {

@@ -305,6 +305,11 @@ impl Kinds {
     pub(super) fn includes(self, other: Self) -> bool {
         self == Self::All || self == other
     }
+
+    /// Returns the writes for the reads, and otherwise the reads.
+    pub(super) fn others(self) -> Self {
+        if self == Self::Reads { Self::Writes } else { Self::Reads }
+    }
 }
 
 impl Cluster {

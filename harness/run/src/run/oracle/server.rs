@@ -1,6 +1,6 @@
 //! A register store that does what its script says, and logs each request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -34,6 +34,8 @@ pub(super) struct Log {
     pub(super) requests: Vec<Request>,
     /// When the last request of some kinds ended, at any node.
     pub(super) last_ends: BTreeMap<Kinds, Millis>,
+    /// The kinds for which a client got a result.
+    pub(super) served: BTreeSet<Kinds>,
 }
 
 #[derive(Clone, Debug)]
@@ -137,6 +139,7 @@ impl Server {
     }
 
     fn apply(&self, operation: &Operation) -> Value {
+        self.log.lock().unwrap().served.insert(kind_of(operation));
         let mut registers = self.registers.lock().unwrap();
         let register = registers.entry(operation.key.clone()).or_default();
         if kind_of(operation) == Kinds::Writes {

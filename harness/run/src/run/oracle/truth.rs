@@ -58,7 +58,7 @@ impl Oracle<'_> {
             Goal::Degraded => self.of_degradation(),
         };
         let best = match truth {
-            Truth { is_proven: true, .. } if !self.host_may_explain() => Grade::Violation,
+            Truth { is_proven: true, .. } if self.is_server_to_blame() => Grade::Violation,
             Truth { is_missed: true, .. } => Grade::Doubt,
             _ => Grade::Pass,
         };
@@ -104,8 +104,7 @@ impl Oracle<'_> {
         let tried = if trouble.covers(Kinds::All) { Kinds::All } else { kinds };
         let is_missed = self.is_long(&self.attempts(tried, healthy_from));
 
-        let unserved = if self.stops(kinds) { length(&trouble.time) } else { 0 };
-        let is_met = unserved + ELECTION + self.slowness() + 2 * MARGIN < *limit;
+        let is_met = self.unserved_time(kinds) + ELECTION + self.slowness() + 2 * MARGIN < *limit;
         let gap = self.of_gap(kinds);
         Truth {
             is_missed,
@@ -196,17 +195,26 @@ impl Oracle<'_> {
         !tried.is_empty() && self.next_rule.is_none_or(|began| tried.start < began)
     }
 
+    /// Whether some kind of request was never served. Nobody can tell that from a mistake in the
+    /// system file, so the run may be unknown.
+    pub(super) fn file_may_be_wrong(&self) -> bool {
+        self.log.served.len() < 2
+    }
+
+    fn is_server_to_blame(&self) -> bool {
+        !self.host_may_explain() && !self.file_may_be_wrong()
+    }
+
     /// Whether a slow host may make a violation unknown. It cannot while clients rest, nor if
     /// some requests get errors while others succeed.
     pub(super) fn host_may_explain(&self) -> bool {
         let Script { trouble, noise, rest, clients, .. } = self.script;
         let waits_in_rest = self.log.requests.iter().any(|it| overlap(&it.time, noise) > 0);
         let is_in_rest = overlap(noise, rest) == length(noise) && !waits_in_rest;
-        let others = if trouble.kinds == Kinds::Reads { Kinds::Writes } else { Kinds::Reads };
         let errs_beside_successes = trouble.behaviour == Behaviour::Refuse(1)
             && trouble.kinds != Kinds::All
             && clients.rate >= 20
-            && self.pace(others) < 700
+            && self.pace(trouble.kinds.others()) < 700
             && trouble.time.start >= self.script.healed();
         !noise.is_empty() && !is_in_rest && !errs_beside_successes
     }
@@ -221,6 +229,19 @@ impl Oracle<'_> {
             _ => self.pace(kinds),
         };
         troubled + 2 * pace + self.slowness()
+    }
+
+    /// Returns for how long the trouble may meet every request of these kinds that reaches a node
+    /// which could serve it. If it meets only one kind, that is until the other one comes.
+    fn unserved_time(&self, kinds: Kinds) -> Millis {
+        let trouble = &self.script.trouble;
+        if self.stops(kinds) {
+            length(&trouble.time)
+        } else if trouble.is_outage() && kinds == Kinds::All {
+            length(&trouble.time).min(self.pace(trouble.kinds.others()))
+        } else {
+            0
+        }
     }
 
     /// Whether the trouble may meet every request of these kinds that clients send.

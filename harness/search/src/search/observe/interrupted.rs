@@ -6,7 +6,6 @@
 use std::ops::Range;
 
 use checker::analysis::Outages;
-use checker::history::Access;
 
 use super::stalls::Stalled;
 use super::{Observed, seconds};
@@ -65,10 +64,7 @@ impl Observed<'_> {
 
     /// Returns the end of a time in which clients were writing in vain, if it is long.
     fn without_writes(&self, time: &Range<u64>) -> Option<Range<u64>> {
-        let mut operations = self.history.views();
-        let last_try =
-            operations.rfind(|it| Access::in_run(it.f(), it.key().is_some()).may_write())?;
-        let start = self.write_times().fold(time.start, u64::max);
-        Some(start..last_try.invoked_time()).filter(|time| self.is_long(time))
+        let gap = self.write_gaps_after(time.start).last().filter(|gap| gap.after.is_none())?;
+        Some(gap.from.max(time.start)..gap.to.min(time.end)).filter(|time| self.is_long(time))
     }
 }

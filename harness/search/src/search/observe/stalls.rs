@@ -253,7 +253,7 @@ impl Observed<'_> {
             return "it returned by itself".into();
         }
         let after = if wait.is_after_rule { "later" } else { "after the heal" };
-        match self.write_times().filter(|time| *time > wait.time.end).min() {
+        match self.next_write(wait.time.end) {
             Some(time) => format!("it returned {:.1} s {after}", seconds(time - wait.time.end)),
             None => format!("no write succeeded {after}"),
         }
@@ -306,7 +306,7 @@ impl Observed<'_> {
             Some(missed) if wait.is_for_node() => Some(missed.to_string()),
             Some(_) => self.missed_writes(wait).map(String::from),
             None => {
-                let first = self.write_times().filter(|time| *time > wait.time.start).min()?;
+                let first = self.next_write(wait.time.start)?;
                 let length = seconds(first - wait.time.start);
                 let is_stall = self.is_long(&(wait.time.start..first));
                 is_stall.then(|| format!("writes succeeded again only after {length:.0} s"))

@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use checker::history::Event;
 use checker::nemesis::{FaultLine, Note};
+use checker_timeline::demands::Demands;
+use checker_timeline::outages::{Gap, Selection, Success, Timeline};
 use serde_json::Value;
 
 use super::{Observed, rule_of};
@@ -56,9 +58,18 @@ impl Observed<'_> {
         u128::from(time.end.saturating_sub(time.start)) >= self.job.usual_wait.as_nanos()
     }
 
-    /// Returns when writes were acknowledged.
-    pub(super) fn write_times(&self) -> impl Iterator<Item = u64> {
-        self.writes().filter_map(|write| write.completed_time())
+    /// Lists the times without an acknowledged write that end after a time.
+    pub(super) fn write_gaps_after(&self, time: u64) -> &[Gap] {
+        let gaps = self.write_gaps.get_or_init(|| {
+            let timeline = Timeline::counting(&self.history, Success::Ok);
+            timeline.gaps(Selection::Writes(&Demands::default()), 0)
+        });
+        gaps.overlapping(&(time..u64::MAX))
+    }
+
+    /// Returns when the first write after a time was acknowledged.
+    pub(super) fn next_write(&self, time: u64) -> Option<u64> {
+        self.write_gaps_after(time).iter().find(|gap| gap.after.is_some()).map(|gap| gap.to)
     }
 
     /// Describes a wait in whose second half no write was acknowledged. With some, the cluster is
@@ -66,7 +77,7 @@ impl Observed<'_> {
     pub(super) fn missed_writes<'a>(&self, wait: &Wait<'a>) -> Option<&'a str> {
         let missed = wait.line.missed()?;
         let half = wait.second_half();
-        let is_only_slow = self.write_times().any(|time| half.contains(&time));
+        let is_only_slow = self.next_write(half.start).is_some_and(|time| time < half.end);
         if is_only_slow { None } else { Some(missed) }
     }
 }

@@ -155,6 +155,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         command: command(arguments, stored_run),
         commit: super::COMMIT,
         fail_fast: false,
+        ends_after_violation: false,
         hold: false,
         publish: Vec::new(),
         ready: None,

@@ -122,6 +122,9 @@ pub(super) struct RunOptions {
     /// Do not measure the mutation score, which a search does not report
     #[arg(long, hide = true)]
     no_notices: bool,
+    /// Begin no further rule after a violation, as the runs of a search do
+    #[arg(long, hide = true)]
+    end_after_violation: bool,
     /// The directory in which the runs of a campaign share prepared clusters
     #[arg(long, value_name = "DIR", hide = true)]
     prepared: Option<PathBuf>,
@@ -528,6 +531,7 @@ impl RunOptions {
             command,
             commit: super::COMMIT,
             fail_fast: self.fail_fast,
+            ends_after_violation: self.end_after_violation,
             hold: self.hold,
             publish: self.publish.clone(),
             ready: self.ready.clone(),

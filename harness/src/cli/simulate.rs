@@ -179,6 +179,7 @@ impl SimulateArguments {
             publish: Vec::new(),
             ready: None,
             fail_fast: false,
+            ends_after_violation: false,
             limits: self.limits.limits(),
             compresses: false,
             reports_passes: !self.report_failures_only,

@@ -117,7 +117,11 @@ impl OccurrenceTask {
     ) -> bool {
         self.rule = occurrence.rule;
         let began = Instant::now();
-        let recovery = if occurrence.after_start { Ok(()) } else { self.recovery(wait).await };
+        let recovery =
+            async { if occurrence.after_start { Ok(()) } else { self.recovery(wait).await } };
+        let Some(recovery) = wait.is_pointless.run_until_cancelled(recovery).await else {
+            return false;
+        };
         if let Err(line) = recovery {
             self.record(Note::NoRecovery, line.waited_ns(began.elapsed()));
             return false;

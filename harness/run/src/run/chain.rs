@@ -26,7 +26,8 @@ impl TestBed {
             None
         };
         let is_strict = workload.expect.stall_limit.is_some();
-        RecoveryWait { limit: recovery_wait(workload), is_strict, full }
+        let is_pointless = self.has_violation.clone();
+        RecoveryWait { limit: recovery_wait(workload), is_strict, full, is_pointless }
     }
 
     /// Ends the faults soon after a node has crashed and stays down, until the task is dropped. No

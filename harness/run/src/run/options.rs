@@ -30,6 +30,8 @@ pub struct Options {
     pub commit: Option<&'static str>,
     /// Whether the first violation ends the run.
     pub fail_fast: bool,
+    /// Whether the rule in which a violation becomes certain is the last one.
+    pub ends_after_violation: bool,
     /// Whether the cluster of a failing run stays alive.
     pub hold: bool,
     /// The ports that the host can reach during a test, or while the cluster is held.

@@ -62,6 +62,8 @@ pub(super) struct TestBed {
     pub(super) knows_timeouts: bool,
     /// Whether some node was recorded as not ready.
     pub(super) has_unready_node: AtomicBool,
+    /// Is cancelled when a violation is certain, if the run then ends early.
+    pub(super) has_violation: CancellationToken,
     /// Since when a node has lacked an update after the heal, if it has never caught up.
     pub(super) behind_since: Option<Duration>,
     /// Takes requests, if the run has commands or may be held.
@@ -142,6 +144,7 @@ impl TestBed {
             names,
             knows_timeouts: knows_election_timeout(workload, options),
             has_unready_node: false.into(),
+            has_violation: CancellationToken::new(),
             behind_since: None,
             server: None,
         };

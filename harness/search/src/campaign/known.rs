@@ -77,6 +77,10 @@ impl Known {
         lines.map(warning).collect()
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lines.is_empty()
+    }
+
     /// Whether some line accepts this fingerprint, exactly or in a broader form.
     pub(crate) fn contains(&self, fingerprint: &str) -> bool {
         spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))

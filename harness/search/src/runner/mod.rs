@@ -32,8 +32,8 @@ pub(crate) use conclusion::exit_code_number;
 pub use conclusion::{Conclusion, is_warned_by_host, may_repeat};
 pub(crate) use log::Log;
 pub use plan::{Build, RunPlan, Variant};
-pub(crate) use process::cause_of_old_reason;
 pub use process::{Attempt, MESSAGES, Run, RunResult};
+pub(crate) use process::{Shortcuts, cause_of_old_reason};
 pub(crate) use progress::Progress;
 
 /// Even a cluster that only waits has threads, sockets and mounts.
@@ -53,9 +53,9 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
         true
     }
 
-    /// Whether a run that passes should measure its mutation score, at a tenth of its CPU time.
-    fn needs_mutation_score(&self) -> bool {
-        true
+    /// Returns the work that a run may leave out.
+    fn shortcuts(&self, _: &Plan) -> Shortcuts {
+        Shortcuts::default()
     }
 
     /// Whether to interrupt the runs in progress, and start no more.

@@ -8,10 +8,8 @@ use checker::verdict::ExitCode;
 
 use super::capacity::Capacity;
 use super::process::PREPARED;
-use super::{Planner, Run, RunPlan, Runner, may_repeat};
+use super::{Planner, Run, RunPlan, Runner, Shortcuts, may_repeat};
 
-/// After so many runs that could be checked, one more may run at a time.
-const VERDICTS_BEFORE_FASTER: u32 = 10;
 /// How often a run is repeated that ran alone on a host that was too slow.
 const REPEATS_ALONE_MAX: u32 = 2;
 
@@ -28,7 +26,6 @@ impl Runner {
     ) -> anyhow::Result<()> {
         let capacity = if self.fits_host { Some(Capacity::new(out)) } else { None };
         let pace = Pace { capacity, ..Pace::new(self.jobs) };
-        let tests_mutants = planner.needs_mutation_score();
         let mut paced = Paced {
             planner,
             runner: self,
@@ -42,7 +39,7 @@ impl Runner {
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
         forget_clusters();
         let ran =
-            self.run(&mut paced, |plan: RunPlan, stop| plan.execute(out, tests_mutants, stop));
+            self.run(&mut paced, |(plan, shortcuts), stop| plan.execute(out, shortcuts, stop));
         forget_clusters();
 
         // The runner has stopped before it repeated these.
@@ -63,14 +60,15 @@ struct Paced<'a> {
     pending: BTreeMap<RunPlan, Run>,
 }
 
-impl Planner for Paced<'_> {
-    fn next(&mut self) -> Option<RunPlan> {
+impl Planner<(RunPlan, Shortcuts)> for Paced<'_> {
+    fn next(&mut self) -> Option<(RunPlan, Shortcuts)> {
         if !self.pace.has_room(self.running) {
             return None;
         }
         let plan = self.again.pop().or_else(|| self.planner.next())?;
         self.running += 1;
-        Some(plan)
+        let shortcuts = self.planner.shortcuts(&plan);
+        Some((plan, shortcuts))
     }
 
     fn record(&mut self, mut run: Run) -> anyhow::Result<()> {
@@ -88,7 +86,7 @@ impl Planner for Paced<'_> {
         let can_repeat = !run.was_interrupted
             && !self.runner.is_past_deadline()
             && run.result.as_ref().is_some_and(|result| may_repeat(&result.run_verdict));
-        if self.runner.fits_host && run.is_unknown_on_slow_host() {
+        if run.is_unknown_on_slow_host() {
             // A slow disk, for example, shows in no measurement of `Capacity`.
             self.pace.jobs = self.pace.jobs.min(self.running + 1);
         }
@@ -114,15 +112,13 @@ struct Pace {
     capacity: Option<Capacity>,
     jobs: usize,
     jobs_max: usize,
-    /// Runs that were checked since the last change.
-    verdicts: u32,
     /// How often runs were repeated although they ran alone, by their ids.
     repeats: BTreeMap<String, u32>,
 }
 
 impl Pace {
     fn new(jobs: usize) -> Self {
-        Self { capacity: None, jobs, jobs_max: jobs, verdicts: 0, repeats: BTreeMap::new() }
+        Self { capacity: None, jobs, jobs_max: jobs, repeats: BTreeMap::new() }
     }
 
     fn has_room(&mut self, running: usize) -> bool {
@@ -144,19 +140,12 @@ impl Pace {
     fn slow_down(&mut self) -> bool {
         let can_slow = self.jobs > 1;
         self.jobs -= usize::from(can_slow);
-        self.verdicts = 0;
         can_slow
     }
 
-    /// Counts a run that could be checked. After enough of them, allows one more parallel run.
+    /// Allows one more parallel run, because one could be checked.
     fn note_verdict(&mut self) {
-        self.verdicts += 1;
-        // With `Capacity`, this is only the emergency brake.
-        let needed = if self.capacity.is_some() { 1 } else { VERDICTS_BEFORE_FASTER };
-        if self.verdicts >= needed && self.jobs < self.jobs_max {
-            self.jobs += 1;
-            self.verdicts = 0;
-        }
+        self.jobs = self.jobs_max.min(self.jobs + 1);
     }
 }
 
@@ -231,11 +220,9 @@ mod tests {
         let mut pace = Pace::new(3);
         assert!(pace.slow_down() && pace.slow_down());
         assert!(!pace.slow_down(), "one job always remains");
-        (1..VERDICTS_BEFORE_FASTER).for_each(|_| pace.note_verdict());
-        assert_eq!(pace.jobs, 1);
         pace.note_verdict();
         assert_eq!(pace.jobs, 2);
-        (0..3 * VERDICTS_BEFORE_FASTER).for_each(|_| pace.note_verdict());
+        (0..3).for_each(|_| pace.note_verdict());
         assert_eq!(pace.jobs, 3);
     }
 

@@ -39,6 +39,15 @@ const LOST_FRACTION_MIN: f64 = 0.1;
 /// Variables that make a run report to CI. The parent process reports for all runs.
 const CI_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
+/// The work that a run may leave out, because its planner does not need it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Shortcuts {
+    /// The mutation score takes a tenth of the CPU time of a run that passes.
+    pub(crate) skips_mutation_score: bool,
+    /// No further rule begins after a certain violation.
+    pub(crate) ends_after_violation: bool,
+}
+
 /// A run that has ended.
 #[derive(Debug)]
 pub struct Run {
@@ -97,7 +106,7 @@ impl RunPlan {
     pub(crate) fn execute(
         self,
         out: &Path,
-        tests_mutants: bool,
+        shortcuts: Shortcuts,
         stop: &CancellationToken,
     ) -> anyhow::Result<Run> {
         resources::check(out)?;
@@ -106,7 +115,7 @@ impl RunPlan {
         let output = directory.join("result.json");
         let messages = directory.join(MESSAGES);
 
-        let mut command = self.child(&directory, &out.join(PREPARED), tests_mutants)?;
+        let mut command = self.child(&directory, &out.join(PREPARED), shortcuts)?;
         command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
         let began = Instant::now();
         let status = wait(command.spawn()?, stop)?;
@@ -139,7 +148,12 @@ impl RunPlan {
     }
 
     /// Builds the command that executes the run with this same binary.
-    fn child(&self, directory: &Path, prepared: &Path, tests_mutants: bool) -> io::Result<Command> {
+    fn child(
+        &self,
+        directory: &Path,
+        prepared: &Path,
+        shortcuts: Shortcuts,
+    ) -> io::Result<Command> {
         let mut arguments = self.arguments();
         // A run that passed leaves one line.
         arguments.extend(["--json".into(), "--report-failures-only".into()]);
@@ -148,8 +162,11 @@ impl RunPlan {
             let hash = fingerprint(Path::new(OURSELVES)).map_err(io::Error::other)?;
             arguments.push(format!("--trial={hash}"));
             arguments.push(format!("--prepared={}", prepared.display()));
-            if !tests_mutants {
+            if shortcuts.skips_mutation_score {
                 arguments.push("--no-notices".into());
+            }
+            if shortcuts.ends_after_violation {
+                arguments.push("--end-after-violation".into());
             }
         }
 

@@ -17,8 +17,7 @@ use serde_json::Value;
 
 pub(super) use self::responses::Requests;
 use super::crash_points::{self, CrashPoint};
-use super::scenario::{Family, Scenario, Writer};
-use super::setup::VERSION;
+use super::scenario::{Scenario, Writer};
 use super::subject::Subject;
 use super::timing::Timing;
 use crate::shrink::{FAULT_KEYS, list};
@@ -31,8 +30,7 @@ pub(super) fn scenarios(
     points: Option<&[CrashPoint]>,
     requests: &Requests,
 ) -> Vec<Scenario> {
-    let writers = Writer::all(subject, timing);
-    let usual = &writers[0];
+    let usual = &Writer::all(subject, timing)[0];
     let mut all = [
         returns::returns(usual),
         returns::crashes(usual),
@@ -40,7 +38,6 @@ pub(super) fn scenarios(
         rests::rests(usual),
         messages::late_messages(usual),
         supported(usual, network::links(usual)),
-        supported(usual, network::clocks(usual)),
         responses::lost_responses(usual, requests),
         disks::disks(usual),
         disks::new_cluster(usual),
@@ -50,24 +47,7 @@ pub(super) fn scenarios(
         holds::holds(usual, points.unwrap_or_default()),
     ]
     .concat();
-    all.extend(subject.swarms().into_iter().map(|name| swarm(usual, name)));
-
-    // Clusters of other sizes get only the returns and the crashes.
-    for writer in &writers[1..] {
-        let resized = |scenario: Scenario| {
-            let name = format!("{} nodes: {}", writer.nodes, scenario.name);
-            Scenario { name, family: Family::OtherSize, ..scenario }
-        };
-        all.extend(
-            [returns::returns(writer), returns::crashes(writer)].concat().into_iter().map(resized),
-        );
-    }
-
-    all.retain(|scenario| {
-        let sets_version = scenario.setup.0.contains_key(VERSION);
-        let lacks_versions = sets_version && !subject.options.contains_key(VERSION);
-        !lacks_versions && scenario.needs.kinds().all(|kind| subject.allows(kind))
-    });
+    all.retain(|scenario| scenario.needs.kinds().all(|kind| subject.allows(kind)));
     if points.is_some_and(crash_points::never_syncs) {
         all.iter_mut().filter(|it| is_about_syncs(it)).for_each(Scenario::postpone);
     }
@@ -75,18 +55,9 @@ pub(super) fn scenarios(
 }
 
 /// Returns the scenarios whose faults the system and its links support.
-pub(super) fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scenario> {
+fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scenario> {
     all.retain(|scenario| writer.supports(scenario));
     all
-}
-
-/// Returns the scenario of a swarm, prepared for the disk faults that its name mentions.
-fn swarm(writer: &Writer<'_>, name: &str) -> Scenario {
-    let mut scenario = writer.scenario(Family::Swarm, name.into(), vec![]);
-    let kinds = [("power", "power_loss"), ("disks", "disk")].into_iter();
-    let kinds = kinds.filter(|(word, _)| name.contains(word)).map(|(_, kind)| kind);
-    scenario.setup = scenario.setup.prepared_for(kinds);
-    scenario
 }
 
 /// Whether a scenario needs syncs to be of interest. Without them, either the first power loss

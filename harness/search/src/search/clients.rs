@@ -8,7 +8,6 @@ use checker::sort::SharedSort;
 use faultline_spec::workload::ObjectKind;
 use serde_json::{Value, json};
 
-use super::scenario::Family;
 use super::setup::merge;
 use super::subject::Subject;
 
@@ -26,14 +25,9 @@ pub(super) struct Client {
 }
 
 impl Client {
-    /// Returns its share of the runs, relative to the other clients.
-    pub(super) fn weight(&self, family: Family) -> f64 {
-        match self.name.as_str() {
-            // A crash point loses only a few writes, and a set keeps track of every one.
-            "set-full" if family == Family::CrashPoint => 9.0,
-            name if SENSITIVE.contains(&name) => 3.0,
-            _ => 1.0,
-        }
+    /// Whether it detects more anomalies than most other kinds.
+    pub(super) fn is_sensitive(&self) -> bool {
+        SENSITIVE.contains(&self.name.as_str())
     }
 
     /// Returns the highest rate at which the final reads stay short.

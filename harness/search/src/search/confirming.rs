@@ -1,8 +1,8 @@
 //! Decides which violation a search repeats next, and whether there is time for that.
 //!
 //! A [`Group`] has the violations with one fingerprint and the same faults. *Confirming* runs
-//! repeat it, remove the faults that it does not need, and measure how often it reproduces. They
-//! compete with *exploring* runs, which look for other bugs.
+//! repeat it, and remove the faults that it does not need. They compete with *exploring* runs,
+//! which look for other bugs.
 //!
 //! Budgets are in cluster seconds. A search of 600 s with four clusters at once has 2,400. It may
 //! spend 600 of them on confirming, and normally stays below 300. Only a run that decides the exit
@@ -159,7 +159,7 @@ fn needs_run(jobs: &Jobs<'_>, group: &Group) -> bool {
     !is_running && !is_accepted
 }
 
-/// Neither a rate of reproduction nor a stall that breaks no guarantee changes the result.
+/// Neither a further try of an outage nor a stall that breaks no guarantee changes the result.
 fn comes_last(group: &Group) -> bool {
-    matches!(group.next, Some((Stage::Measure, _))) || group.stall() == Some(Stall::Other)
+    matches!(group.next, Some((Stage::Retry, _))) || group.stall() == Some(Stall::Other)
 }

@@ -1,6 +1,7 @@
 //! Crash points: the file operations of a node in each phase of its life, and faults aimed at them.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use checker::history::Event;
@@ -10,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::scenario::{
-    Family, Scenario, VICTIM, Writer, await_event, fault, heal, hook, inject, meanwhile, name,
-    torn_power_loss, wait,
+    Family, Rank, Scenario, VICTIM, Writer, await_event, fault, heal, hook, inject, meanwhile,
+    name, torn_power_loss, wait,
 };
 use super::setup::merge;
 use crate::shrink::list;
@@ -26,6 +27,7 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(2);
 const POINT_WAIT_MIN: Duration = Duration::from_secs(5);
 /// The phase in which nothing but clients keep a node busy.
 pub(super) const LOAD: &str = "load";
+pub(super) const RECOVERY: &str = "recovery";
 pub(super) const CATCH_UP: &str = "catch-up";
 pub(super) const ELECTION: &str = "an election";
 
@@ -43,10 +45,17 @@ pub(super) struct CrashPoint {
     total: u64,
 }
 
+/// A point, with the steps that enter its phase.
+pub(super) struct Target<'a> {
+    pub(super) point: &'a CrashPoint,
+    pub(super) entry: Vec<Value>,
+    pub(super) rank: Rank,
+}
+
 impl CrashPoint {
-    /// Returns how promising it is. Rare operations are, because random faults miss them.
-    pub(super) fn weight(&self) -> f64 {
-        1.0 / (2.0 + self.total as f64).ln()
+    /// Whether two points are the same operation, in whatever phases.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        self.on == other.on && self.files == other.files
     }
 
     /// Returns the event of its first operation on the victim.
@@ -55,24 +64,36 @@ impl CrashPoint {
     }
 }
 
-/// Returns the step that waits for a file operation, and injects a fault there.
-pub(super) fn inject_at(writer: &Writer<'_>, file: &Value, fault: &Value) -> Vec<Value> {
+/// Returns the step that waits for a file operation.
+pub(super) fn await_point(writer: &Writer<'_>, file: &Value) -> Vec<Value> {
     // The operations of a recovery may come at the end of a slow start.
     let limit = writer.timing.t(2.0).max(writer.timing.restart()).max(POINT_WAIT_MIN);
-    let mut step = await_event(json!({ "file": file }), limit);
+    await_event(json!({ "file": file }), limit)
+}
+
+/// Returns the step that waits for a file operation, and injects a fault there.
+pub(super) fn inject_at(writer: &Writer<'_>, file: &Value, fault: &Value) -> Vec<Value> {
+    let mut step = await_point(writer, file);
     step[0]["inject"] = json!([fault]);
     step
 }
 
-/// Returns the points of this cluster's phases, each with the steps that enter its phase.
-pub(super) fn with_entries<'a>(
-    writer: &Writer<'_>,
-    points: &'a [CrashPoint],
-) -> Vec<(&'a CrashPoint, Vec<Value>)> {
+/// Returns the points of this cluster's phases. The first round has each operation once, in the
+/// phase that executes it most often. Each later round has it in one more phase.
+pub(super) fn targets<'a>(writer: &Writer<'_>, points: &'a [CrashPoint]) -> Vec<Target<'a>> {
     let mut all = Vec::new();
     for (phase, entry) in phases(writer).into_iter().chain([(LOAD.into(), vec![])]) {
-        let of_phase = points.iter().filter(|point| point.phase == phase).take(POINTS_MAX);
-        all.extend(of_phase.map(|point| (point, entry.clone())));
+        for point in points.iter().filter(|point| point.phase == phase).take(POINTS_MAX) {
+            all.push(Target { point, entry: entry.clone(), rank: Rank::default() });
+        }
+    }
+
+    all.shared_sort_by_key(|target| Reverse(target.point.count));
+    let mut earlier_phases = BTreeMap::<_, usize>::new();
+    for Target { point, rank, .. } in &mut all {
+        let earlier = earlier_phases.entry((&point.on, &point.files)).or_default();
+        *rank = Rank { round: *earlier, frequency: point.total, ..Rank::default() };
+        *earlier += 1;
     }
     all
 }
@@ -83,7 +104,7 @@ fn phases(writer: &Writer<'_>) -> Vec<(String, Vec<Value>)> {
     let away = |fault| {
         [inject(fault, VICTIM), writer.fall_behind(&follower, fault), heal(VICTIM)].concat()
     };
-    let mut phases = vec![("recovery".to_string(), away("kill"))];
+    let mut phases = vec![(RECOVERY.to_string(), away("kill"))];
     match writer.voters() {
         0 | 1 => {}
         // One voter of two may serve no write.
@@ -101,11 +122,13 @@ fn phases(writer: &Writer<'_>) -> Vec<(String, Vec<Value>)> {
     phases
 }
 
-/// Returns the scenarios that take a node through every phase, each named after its phase.
-pub(super) fn tour(writer: &Writer<'_>) -> Vec<Scenario> {
+/// Returns the scenarios that take a node through the phases which are not `observed` yet. Each is
+/// named after its phase.
+pub(super) fn tour(writer: &Writer<'_>, observed: &BTreeSet<String>) -> Vec<Scenario> {
     let mut tour = Vec::new();
-    for (place, (phase, steps)) in phases(writer).into_iter().enumerate() {
-        let load = if place == 0 { wait(2 * OBSERVATION_TIME) } else { vec![] };
+    for (phase, steps) in phases(writer).into_iter().filter(|it| !observed.contains(&it.0)) {
+        let is_first = observed.is_empty() && tour.is_empty();
+        let load = if is_first { wait(2 * OBSERVATION_TIME) } else { vec![] };
         let stay = [writer.ready(), wait(OBSERVATION_TIME.max(writer.timing.t(1.0)))].concat();
         let steps = vec![load, name("victim", &writer.follower()), steps, stay];
         tour.push(writer.scenario(Family::CrashPoint, phase, steps));
@@ -189,8 +212,8 @@ struct Crash<'a> {
 /// Returns a scenario for each point and each way to fail there.
 pub(super) fn scenarios(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario> {
     let mut all = Vec::new();
-    for (point, entry) in with_entries(writer, points) {
-        all.extend(crashes(writer, point).iter().map(|crash| crash.scenario(writer, &entry)));
+    for target in targets(writer, points) {
+        all.extend(crashes(writer, target.point).iter().map(|it| it.scenario(writer, &target)));
     }
     all
 }
@@ -227,14 +250,14 @@ fn crashes<'a>(writer: &Writer<'_>, point: &'a CrashPoint) -> Vec<Crash<'a>> {
 }
 
 impl Crash<'_> {
-    fn scenario(&self, writer: &Writer<'_>, entry: &[Value]) -> Scenario {
+    fn scenario(&self, writer: &Writer<'_>, target: &Target<'_>) -> Scenario {
         let CrashPoint { phase, on, files, .. } = self.point;
         let is_leader = phase == LOAD && self.third.is_none();
         let victim = if is_leader { writer.leader() } else { writer.follower() };
         let steps = vec![
             name("victim", &victim),
             self.leave_third_behind(writer),
-            entry.to_vec(),
+            target.entry.clone(),
             self.step(writer),
             writer.wait(0.2),
             self.ending(writer, &victim),
@@ -243,22 +266,9 @@ impl Crash<'_> {
         let which = if self.nth.is_some() { "a later" } else { "the first" };
         let third = self.third.map(|fault| format!("; {fault} a third node")).unwrap_or_default();
         let name = format!("{how} {which} {on} of {files} during {phase}{third}");
-        let choices = [how, format!("{on} of {files}"), phase.clone(), third].into();
-        Scenario {
-            choices,
-            weight: self.weight(),
-            ..writer.scenario(Family::CrashPoint, name, steps)
-        }
-    }
-
-    /// Prefers crashes right after a rename, when one file is newer than the others, and those
-    /// whose damage no other node can hide.
-    fn weight(&self) -> f64 {
-        let double = |applies| if applies { 2.0 } else { 1.0 };
-        double(self.is_after && self.point.on == "rename")
-            * double(self.third.is_some())
-            * double(self.nth.is_none())
-            * self.point.weight()
+        let is_variation = self.nth.is_some() || self.third.is_some();
+        let rank = Rank { round: target.rank.round + usize::from(is_variation), ..target.rank };
+        Scenario { rank, ..writer.scenario(Family::CrashPoint, name, steps) }
     }
 
     fn leave_third_behind(&self, writer: &Writer<'_>) -> Vec<Value> {
@@ -283,7 +293,7 @@ impl Crash<'_> {
         inject_at(writer, &file, &fault)
     }
 
-    /// Brings the victim back, and makes the majority depend on it.
+    /// Brings the victim back, and tests its state.
     fn ending(&self, writer: &Writer<'_>, victim: &str) -> Vec<Value> {
         let has_survived = self.how == "fail";
         if self.third.is_some() {
@@ -299,16 +309,17 @@ impl Crash<'_> {
             return steps.concat();
         }
 
-        let is_election = self.point.phase == ELECTION;
-        let steps = if has_survived && is_election {
-            [heal("all"), writer.run_on(), writer.expose_again()]
-        } else if has_survived {
-            [heal(VICTIM), writer.run_on(), writer.expose(victim)]
-        } else if is_election {
-            [heal(VICTIM), writer.ready(), writer.depend()]
+        let back = if has_survived {
+            [heal("all"), writer.run_on(), writer.restart()].concat()
         } else {
-            [heal(VICTIM), writer.ready(), writer.depend_on(victim)]
+            heal(VICTIM)
         };
-        steps.concat()
+        let test = match self.point.phase.as_str() {
+            ELECTION if has_survived => writer.verify_again(),
+            // The leader is still down, so the majority needs the victim.
+            ELECTION => [writer.ready(), writer.depend()].concat(),
+            _ => writer.verify(victim),
+        };
+        [back, test].concat()
     }
 }

@@ -22,8 +22,6 @@ use crate::shrink::{Rate, list};
 
 /// How often a workload may fail to show a violation before the next one is tried.
 const TRIES: u32 = 3;
-/// The most runs of the smallest workload.
-const MEASURING_RUNS: u32 = 5;
 /// The most runs that are kept of one fingerprint, while none has been reproduced.
 const EXAMPLES_MAX: usize = 10;
 /// The most scenarios of a run that are repeated alone. After that, the whole run is.
@@ -112,7 +110,8 @@ impl Example {
 pub(super) enum Stage {
     Reproduce,
     Shrink,
-    Measure,
+    /// To try an outage again that depends on luck.
+    Retry,
 }
 
 /// Violations of one fingerprint that the same faults explain.
@@ -224,14 +223,9 @@ impl Findings {
 
     /// Whether a run may become the example of a finding.
     pub(super) fn wants(&self, record: &Record) -> bool {
-        let groups = self.groups();
         let repetitions = self.repetitions_of(&record.workload);
         let is_new = |sighting: &Sighting| {
-            let Sighting { fingerprint, signature, needs, observation, .. } = sighting;
-            let is_explained = groups.iter().any(|group| {
-                group.is_reproduced() && group.explains(fingerprint, signature, needs, *observation)
-            });
-            if is_explained || self.seen.iter().any(|seen| seen.is(sighting)) {
+            if self.is_explained(sighting) || self.seen.iter().any(|seen| seen.is(sighting)) {
                 return false;
             }
             let earlier = self.seen.iter().filter(|seen| seen.has_symptom_of(sighting));
@@ -242,6 +236,23 @@ impl Findings {
                 .is_none_or(|earlier| earlier.hits_of(&it.fingerprint, &it.signature).is_empty()),
             _ => is_new(it),
         })
+    }
+
+    /// Whether there are violations, and each belongs to a group that was reproduced.
+    pub(super) fn has_reproduced(&self, violations: &[Sighting]) -> bool {
+        !violations.is_empty() && violations.iter().all(|sighting| self.is_explained(sighting))
+    }
+
+    /// Whether some faults include those with which a group was reproduced.
+    pub(super) fn is_triggered_by(&self, needs: &Needs) -> bool {
+        let mut reproduced = self.groups().iter().filter(|group| group.is_reproduced());
+        reproduced.any(|group| group.needs.kinds().next().is_some() && group.needs.is_subset(needs))
+    }
+
+    fn is_explained(&self, sighting: &Sighting) -> bool {
+        let Sighting { fingerprint, signature, needs, observation, .. } = sighting;
+        let mut reproduced = self.groups().iter().filter(|group| group.is_reproduced());
+        reproduced.any(|group| group.explains(fingerprint, signature, needs, *observation))
     }
 
     /// Returns the groups in the order in which they were first seen.
@@ -385,7 +396,7 @@ impl Findings {
         }
         // Which majority is left depends on the elections, so that gets more if there is time.
         let tries = if stall == Stall::Majority { TRIES } else { 1 };
-        self.least_tried(&largest_first, tries).map(|it| (Stage::Measure, it))
+        self.least_tried(&largest_first, tries).map(|it| (Stage::Retry, it))
     }
 
     /// Chooses the next run of a group that none of these smaller workloads has reproduced yet.
@@ -396,10 +407,7 @@ impl Findings {
         let has_served =
             |workload: &Value| self.repetitions_of(workload).is_some_and(|it| it.has_served);
         group.is_shrunk = next.is_none() && candidates.iter().all(has_served);
-        group.next = match next {
-            Some(workload) => Some((Stage::Shrink, workload)),
-            None => group.measurement(),
-        };
+        group.next = next.map(|workload| (Stage::Shrink, workload));
     }
 
     /// Returns the workload with the fewest runs, unless all have had `tries`. So every workload
@@ -487,14 +495,6 @@ impl Group {
     /// Returns what releases up to 2852b448 called these stale reads, if that was something else.
     fn former_fingerprint(&self) -> Option<&str> {
         if is_stale_read(&self.fingerprint) { self.alias.as_deref() } else { None }
-    }
-
-    /// Returns the next run that measures how often it reproduces, if one is needed.
-    fn measurement(&self) -> Option<(Stage, Value)> {
-        if self.rate.is_measured(MEASURING_RUNS) {
-            return None;
-        }
-        Some((Stage::Measure, self.workload.clone()))
     }
 
     /// Whether a violation with this fingerprint and these faults belongs to this group.

@@ -2,13 +2,12 @@
 
 use faultline_spec::workload::RequestKind;
 
-use super::catalog;
 use super::crash_points::{never_syncs, tour};
-use super::record::Purpose;
 use super::scenario::{ABSENCES, Writer};
 use super::setup::{CLIENT, choice};
 use super::state::State;
 use super::subject::Subject;
+use super::{catalog, random};
 
 const TLS_ADVICE: &str = "TLS hides their requests, so faults hit them only by position. Many drivers \
     choose TLS by themselves: turn it off with `sslmode=disable` for PostgreSQL, with \
@@ -23,6 +22,9 @@ const NAMES_MAX: usize = 8;
 /// Returns a sentence for each gap.
 pub(super) fn gaps(subject: &Subject) -> Vec<String> {
     let omitted = subject.omitted.iter().map(|(name, why)| format!("`{name}` is omitted: {why}"));
+    let uninstalled = subject.uninstalled.iter();
+    let omitted = omitted
+        .chain(uninstalled.map(|it| format!("`{it}` is omitted: its program is not installed")));
     let Some(file) = &subject.file else { return omitted.collect() };
     let (nodes, layout) = &subject.sizes[0];
     let is_replicated = layout.nodes.len() > 1;
@@ -39,7 +41,7 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
         ),
         (
             is_replicated && !file.reports_leader() && !file.has_no_leaders(),
-            "no `leader`: faults cannot aim at the leader, and the swarm cannot run",
+            "no `leader`: faults cannot aim at the leader",
         ),
         (
             is_replicated && !file.has_digest_probe(),
@@ -96,7 +98,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
             "crash points, and most other faults of the store: your client is under test".into(),
         );
     } else {
-        for phase in tour(&writer).iter().skip(state.spent(Purpose::Files).scenarios as usize) {
+        for phase in tour(&writer, &state.observed_phases) {
             all.push(format!("crash points during {}: no run has observed that phase", phase.name));
         }
     }
@@ -112,21 +114,24 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
         all.push(format!("the check for outages while the leader is away: {seen}"));
     }
     let is_unmeasured = |it: &&str| subject.allows(it) && !state.timing.failover.contains_key(*it);
-    if writer.voters() > 1 {
+    if writer.voters() > 1 && !state.timing.has_no_failover() {
         for fault in ABSENCES.into_iter().filter(is_unmeasured) {
             all.push(format!("the check for outages after a {fault} of the leader: raise --time"));
         }
     }
     let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);
-    for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {
+    for kind in ["packets", "connections"].into_iter().filter(|it| subject.allows(it)) {
         if !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
-            let why = match (kind, writer.voters()) {
-                ("clock", _) => "they do not apply to its nodes or clients",
-                (_, 1) => "it has one voter",
-                _ => "its links do not support them",
+            let why = if writer.voters() == 1 {
+                "it has one voter"
+            } else {
+                "its links do not support them"
             };
             all.push(format!("`{kind}` faults: {why}"));
         }
+    }
+    if subject.allows("clock") && !random::can_skew_clocks(&writer) {
+        all.push("`clock` faults: they do not apply to its nodes or clients".into());
     }
     if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
         all.push("`responses` faults: no request over TCP was seen between two hosts".into());

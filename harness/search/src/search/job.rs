@@ -7,8 +7,9 @@ use faultline_systems::system_file::file::Snapshots;
 use serde_json::Value;
 
 use super::findings::Group;
+use super::random::Learned;
 use super::record::Purpose;
-use super::scenario::{Family, Scenario};
+use super::scenario::Scenario;
 use super::setup::{BASELINE, Setup};
 use super::stalls::{has_progress_limit, with_progress_limit};
 use super::state::State;
@@ -82,6 +83,11 @@ impl Jobs<'_> {
         groups.any(|it| !is_suspicion(it) && !it.is_known(self.known) && !is_open(it))
     }
 
+    pub(super) fn learned(&self) -> Learned<'_> {
+        let State { timing, points, pointless, .. } = self.state;
+        Learned { subject: self.subject, timing, points: points.as_deref(), pointless }
+    }
+
     /// Returns the run without faults. A second one is longer and lighter, in case the first saw
     /// too few operations, or too many to check.
     pub(super) fn baseline(&self) -> Job {
@@ -124,11 +130,6 @@ impl Jobs<'_> {
     ) -> Job {
         let subject = self.subject;
         let timing = &self.state.timing;
-        if purpose == Purpose::Explore(Family::Swarm) {
-            let swarm = subject.swarm(&scenarios[0].name, &setup, timing, self.seed);
-            return Job { scenarios, ..self.with_setup(setup, purpose, swarm) };
-        }
-
         // The run ends with its last rule. This limit only has to exceed what that may take.
         let full = (subject.recovery(timing) + 2 * subject.wait_limit(timing))
             * (scenarios.len() as u32 + 1);

@@ -1,17 +1,16 @@
-//! The runs that show how a system fails over, which files it uses, and which faults affect it.
+//! The runs that show which files a system uses, and how it fails over.
 //!
-//! They tune the search, and remove no scenario but the crash points. None needs the result of
-//! another, so they run in parallel, and beside the first scenarios.
+//! They run beside the first scenarios, and remove none but the crash points.
 
 use std::time::Duration;
 
 use serde_json::json;
 
+use super::crash_points;
 use super::job::{Job, Jobs};
 use super::record::Purpose;
-use super::scenario::{Family, Scenario, VICTIM, Writer, await_event, inject, name, timed, wait};
-use super::setup::{CLIENT, ROUTING};
-use super::{catalog, crash_points};
+use super::scenario::{Family, Scenario, VICTIM, Writer, await_event, inject, name, wait};
+use super::setup::ROUTING;
 
 /// How often a learning run is tried.
 const TRIES: u64 = 2;
@@ -21,21 +20,12 @@ const FAILOVERS: [&str; 3] = ["kill", "partition", "pause"];
 const FAILOVER_FRACTION: f64 = 1.0 / 16.0;
 /// Even a short search waits so long for a failover.
 const FAILOVER_WAIT_MIN: Duration = Duration::from_secs(10);
-/// How long a fault has to show an effect. A server may never read the wall clock, and its peers
-/// may use no connections.
-const EFFECT_WAIT: Duration = Duration::from_secs(2);
 
 impl Jobs<'_> {
     /// Returns the next learning run.
     pub(super) fn learning(&self) -> Option<Job> {
-        // Failover comes first, because most scenarios cannot be written without its time.
-        if let Some(job) = self.failover() {
-            return Some(job);
-        }
-        if let Some(job) = self.files() {
-            return Some(job);
-        }
-        self.effects()
+        // Crash points are most of the catalog, and take longest to find.
+        self.files().or_else(|| self.failover())
     }
 
     /// Whether learning comes before exploring: while it has had at most half as much time.
@@ -78,25 +68,24 @@ impl Jobs<'_> {
         !self.state.pointless.contains(kind)
     }
 
-    /// Returns the faults whose failover time is to be measured. If the system fails over after one
-    /// and not after another, that may have been bad luck.
+    /// Returns the faults whose failover time is to be measured. The first one shows whether the
+    /// system fails over at all. If it does not after another, that may have been bad luck.
     fn open_failovers(&self) -> Vec<&'static str> {
         let state = self.state;
         let has_tries = state.spent(Purpose::Failover).runs < TRIES * FAILOVERS.len() as u64;
-        if !has_tries || self.writer().voters() <= 1 {
+        if !has_tries || self.writer().voters() <= 1 || state.timing.has_no_failover() {
             return Vec::new();
         }
 
-        // Make no second try while the first half of the search has nothing else to run.
-        let holds_up_search = self.running.is_empty() && 2.0 * self.left > self.time.as_secs_f64();
-        let tries = if state.timing.ever_fails_over() && !holds_up_search { TRIES } else { 1 };
-        let is_open = |fault: &&str| {
+        let tries = if state.timing.ever_fails_over() { TRIES } else { 1 };
+        let open = FAILOVERS.into_iter().filter(|fault| {
             self.subject.allows(fault)
                 && self.may_affect(fault)
                 && !state.timing.fails_over(fault)
                 && state.measured.get(*fault) < Some(&tries)
-        };
-        FAILOVERS.into_iter().filter(is_open).collect()
+        });
+        let at_once = if state.timing.failover.is_empty() { 1 } else { FAILOVERS.len() };
+        open.take(at_once).collect()
     }
 
     /// Returns the run that measures one failover. Each needs its own cluster, because a leader
@@ -133,6 +122,9 @@ impl Jobs<'_> {
 
     /// Returns how long to wait for the failover that is measured.
     fn measurement_limit(&self) -> Duration {
+        if self.subject.overrides["expect"]["progress"] == "off" {
+            return FAILOVER_WAIT_MIN;
+        }
         let timing = &self.state.timing;
         let affordable = self.time.as_secs_f64() * self.clusters_max as f64 * FAILOVER_FRACTION;
         let affordable = Duration::from_secs(affordable as u64);
@@ -141,16 +133,17 @@ impl Jobs<'_> {
         if timing.fails_over("partition") { limit.min(timing.failover_limit()) } else { limit }
     }
 
-    /// Returns the run that observes file operations, which become the crash points.
+    /// Returns the run that observes file operations, which become the crash points. If its cluster
+    /// stalls, another run observes the remaining phases.
     fn files(&self) -> Option<Job> {
-        if self.state.points.is_some() || !self.may_start(Purpose::Files, TRIES) {
+        if !self.may_start(Purpose::Files) {
             return None;
         }
         // Crash points would only test the store.
         if self.subject.has_built_in_store {
             return None;
         }
-        let tour = crash_points::tour(&self.writer());
+        let tour = crash_points::tour(&self.writer(), &self.state.observed_phases);
         if !self.is_worthwhile(&tour) {
             return None;
         }
@@ -164,41 +157,9 @@ impl Jobs<'_> {
         Some(self.of_scenarios(Purpose::Files, setup, tour))
     }
 
-    /// Returns the run that shows whether clock skew and connection resets affect the system.
-    fn effects(&self) -> Option<Job> {
-        if !self.may_start(Purpose::Effects, 1) {
-            return None;
-        }
-        let writer = self.writer();
-
-        let mut faults = Vec::new();
-        // Leases guarantee their time only under a small drift.
-        let client_without_locks = self.subject.clients.iter().find(|it| !it.holds_locks());
-        if client_without_locks.is_some() {
-            for node in writer.victims() {
-                faults.push(json!({ "clock": { "node": node, "jump": "+100ms" } }));
-            }
-        }
-        if writer.voters() > 1 {
-            faults.push(json!({ "connections": { "reset": true } }));
-        }
-
-        let scenario = |fault| {
-            writer.scenario(Family::Network, "effect".into(), vec![timed(EFFECT_WAIT, fault)])
-        };
-        let scenarios = catalog::supported(&writer, faults.into_iter().map(scenario).collect());
-        if !self.is_worthwhile(&scenarios) {
-            return None;
-        }
-
-        let client = client_without_locks.unwrap_or(&self.subject.clients[0]);
-        let setup = self.subject.default_setup().with(CLIENT, client.name.as_str());
-        Some(self.of_scenarios(Purpose::Effects, setup, scenarios))
-    }
-
     /// Whether a purpose has tries left, and no run in progress.
-    fn may_start(&self, purpose: Purpose, tries: u64) -> bool {
-        self.state.spent(purpose).runs < tries
+    fn may_start(&self, purpose: Purpose) -> bool {
+        self.state.spent(purpose).runs < TRIES
             && self.running.iter().all(|job| job.purpose != purpose)
     }
 

@@ -53,9 +53,9 @@ impl Subject {
         };
         let routing = self.routing(setup, &mut random);
 
-        // More processes of a slow library would only compete, until none starts in time.
-        let tests_library = self.tests_library(setup, client);
-        let client_factor_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
+        // More client programs would only compete for the host, until none starts in time.
+        let is_program = self.is_program(client);
+        let client_factor_max = if is_program { 1.0 } else { MORE_CLIENTS_MAX };
         let client_factor = (writes / timing.sustainable_writes()).clamp(1.0, client_factor_max);
         let served =
             writes.min(client_factor * timing.sustainable_writes()) / client.write_fraction();
@@ -67,14 +67,14 @@ impl Subject {
         let rate = (served / accepted_fraction).min(served.max(WITH_REFUSALS_MAX)).ceil();
 
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
-        let may_be_crowd = !tests_library && routing == "pinned";
+        let may_be_crowd = !is_program && routing == "pinned";
         let has_refusals = accepted_fraction < 1.0;
         let is_crowd = may_be_crowd && (has_refusals || random.chance(0.5));
         let base_count = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD_RATE) as usize).min(CROWD_MAX) } else { 0 };
         let count = crowd.max(base_count * client_factor.round() as usize);
 
-        let may_retry = needs.has("responses") && self.is_program(client);
+        let may_retry = needs.has("responses") && is_program;
         let retries = if may_retry { RETRIES } else { Duration::ZERO };
         let usual_timeout = self.own_timeout().unwrap_or_else(|| timing.timeout(base_count));
         let timeout = duration_words(usual_timeout + retries);

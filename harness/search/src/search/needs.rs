@@ -94,10 +94,6 @@ impl Needs {
         Self(needs)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(|need| need.text.as_str())
-    }
-
     pub(super) fn has(&self, kind: &str) -> bool {
         self.kinds().any(|own| own == kind)
     }

@@ -21,7 +21,6 @@ use checker::report::Report;
 use checker::verdict::{FaultReport, Verdict};
 use checker_timeline::outages::Gaps;
 use checker_timeline::symptoms::Processes;
-use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::STALLED;
 use serde_json::Value;
 
@@ -29,13 +28,12 @@ use super::job::Job;
 use super::log_lines::Explained;
 use super::needs::Needs;
 use super::record::{Outcome, Played, Purpose, Record, Sighting, UnknownCause};
-use super::scenario::{Family, Scenario};
+use super::scenario::Scenario;
 use super::sightings::{believed_status, sightings};
 use super::stalls::{Certainty, Stall};
 use super::timing::{MissedFailover, Timing};
-use super::{crash_points, log_lines, situations, verdict};
+use super::{crash_points, log_lines, verdict};
 use crate::runner::{Run, RunResult};
-use crate::shrink::as_rules;
 
 /// The error of a client adapter that lacks an operation.
 const NOT_SUPPORTED: &str = "error 10:";
@@ -128,14 +126,8 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
 }
 
 fn never_began(scenario: &Scenario) -> Played {
-    let Scenario { name, needs, seeds, .. } = scenario.clone();
-    Played {
-        name,
-        needs,
-        seeds,
-        missed: Some("its cluster never served".into()),
-        ..Played::default()
-    }
+    let Scenario { name, needs, .. } = scenario.clone();
+    Played { name, needs, missed: Some("its cluster never served".into()), ..Played::default() }
 }
 
 /// Returns the time from the start of each rule to that of the next, or to the final reads.
@@ -174,13 +166,6 @@ impl Observed<'_> {
         for sighting in &mut record.violations {
             sighting.never_began = self.never_began(&sighting.rules);
         }
-
-        if self.is_swarm() && !record.violations.is_empty() {
-            let text = read_text(&self.directory.join("schedule.jsonl"), RECORDED_MIB_MAX);
-            let duration = self.job.workload["duration"].as_str().unwrap_or_default();
-            let duration = humantime::parse_duration(duration).ok();
-            record.schedule = text.ok().zip(duration).map(|(text, it)| as_rules(&text, it));
-        }
     }
 
     /// Returns the outcome of the run, given the violations in `record`. A check that may have seen
@@ -211,16 +196,6 @@ impl Observed<'_> {
                 played.missed = None;
             }
         }
-
-        let reached = situations::reached(
-            self.directory,
-            &self.history,
-            &self.run_verdict.faults,
-            &self.spans[..self.spans.len().min(record.scenarios.len())],
-        );
-        for (played, reached) in record.scenarios.iter_mut().zip(reached) {
-            played.situations = reached;
-        }
         self.note_snapshots(&mut record.scenarios);
     }
 
@@ -245,15 +220,16 @@ impl Observed<'_> {
         }
 
         // A short fault, or one on another node, may just have met nothing.
-        let hit_leader = self.job.scenarios.iter().all(|it| it.choices.contains("leader"));
+        let hit_leader = self.job.scenarios.iter().all(Scenario::aims_at_leader);
         match self.job.purpose {
             Purpose::Files => {
                 let phases: Vec<_> = self.job.scenarios.iter().map(|it| it.name.as_str()).collect();
                 record.points = crash_points::observed(self.history.nemesis(), &phases);
             }
-            Purpose::Failover if !hit_leader || record.timing.ever_fails_over() => {}
-            Purpose::Failover | Purpose::Effects => record.pointless = self.pointless(),
-            Purpose::Baseline | Purpose::Explore(_) | Purpose::Confirm => {}
+            Purpose::Failover if hit_leader && !record.timing.ever_fails_over() => {
+                record.pointless = self.pointless();
+            }
+            _ => {}
         }
     }
 
@@ -285,10 +261,6 @@ impl Observed<'_> {
             let is_reported = check.violations.iter().any(|it| it.time == crash.matched_ns());
             is_reported && crash.what() == Some(signature)
         })
-    }
-
-    fn is_swarm(&self) -> bool {
-        self.job.workload["swarm"] == true
     }
 
     fn lines(&self, note: Note) -> impl Iterator<Item = &Event> {
@@ -434,10 +406,6 @@ impl Observed<'_> {
     /// Returns the scenarios that began, in a run that took so many seconds.
     fn played(&self, took: f64) -> Vec<Played> {
         let scenarios = self.job.scenarios.iter();
-        if self.job.purpose == Purpose::Explore(Family::Swarm) {
-            let name = scenarios.map(|scenario| scenario.name.clone()).collect();
-            return vec![Played { name, seconds: took, ..Played::default() }];
-        }
         let played = scenarios.zip(&self.spans).enumerate().map(|(rule, (scenario, span))| {
             let has_operator = self.lines(Note::Operator).any(|event| span.contains(&event.time));
             let is_last = rule + 1 == self.spans.len();

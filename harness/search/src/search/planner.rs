@@ -11,18 +11,18 @@ use faultline_base::output_file;
 use faultline_base::random::stream;
 
 use super::archive::Archive;
-use super::choice::{Chooser, Shuffled};
 use super::job::{Job, Jobs};
 use super::lifecycle::Search;
 use super::observe::observe;
+use super::order::{Chooser, Shuffled};
 use super::phase::Phase;
 use super::random::Pool;
 use super::record::{Line, Outcome, Purpose};
-use super::scenario::{Family, Scenario};
+use super::scenario::Scenario;
 use super::setup::file_text;
 use super::status::{Status, StatusDisplay};
-use super::{catalog, confirming, situations};
-use crate::runner::{Planner, Run, RunPlan, Runner};
+use super::{catalog, confirming, settings};
+use crate::runner::{Planner, Run, RunPlan, Runner, Shortcuts};
 
 /// The seconds that a run takes after its last fault, at least.
 const AFTERMATH: f64 = 5.0;
@@ -68,9 +68,8 @@ impl Planner for SearchPlanner<'_> {
     fn record(&mut self, run: Run) -> anyhow::Result<()> {
         let job = self.running.remove(&run.plan).context("a run ended that was not planned")?;
 
-        // Most runs repeat the situations and requests of earlier ones. Only new ones are stored.
+        // Most runs repeat the requests of earlier ones. Only new ones are stored.
         let mut record = observe(&job, &run, self.now());
-        situations::keep_new(&mut record.scenarios, &self.archive.state.situations);
         record.requests.retain(|kind| !self.archive.state.requests.contains(kind));
         record.rare_requests.retain(|name| !self.archive.state.rare_requests.contains(name));
         let has_new_requests = !record.requests.is_empty();
@@ -111,8 +110,12 @@ impl Planner for SearchPlanner<'_> {
         }
     }
 
-    fn needs_mutation_score(&self) -> bool {
-        false
+    fn shortcuts(&self, plan: &RunPlan) -> Shortcuts {
+        let purpose = self.running.get(plan).map(|job| job.purpose);
+        // A violation that the user accepts must not keep the rest of its run from being checked.
+        let ends_after_violation =
+            matches!(purpose, Some(Purpose::Explore(_))) && self.search.known.is_empty();
+        Shortcuts { skips_mutation_score: true, ends_after_violation }
     }
 
     fn is_done(&self) -> bool {
@@ -206,7 +209,8 @@ impl<'a> SearchPlanner<'a> {
 
     fn exploring_job(&self, jobs: &Jobs<'_>) -> Option<Job> {
         let chooser = Chooser { jobs, catalog: &self.catalog, pool: &self.pool };
-        let (setup, scenarios) = chooser.choose()?;
+        let scenarios = chooser.choose()?;
+        let setup = settings::choose(jobs, &scenarios);
         let purpose = Purpose::Explore(scenarios[0].family);
         Some(jobs.of_scenarios(purpose, setup, scenarios))
     }
@@ -275,10 +279,9 @@ impl<'a> SearchPlanner<'a> {
         scenarios
     }
 
-    /// Shards divide the scenarios by name. A swarm differs with every seed, so all of them run it.
+    /// Shards divide the scenarios by name.
     fn is_in_shard(&self, scenario: &Scenario) -> bool {
-        scenario.family == Family::Swarm
-            || self.search.shard.has(stream(0, &scenario.name).next_u64())
+        self.search.shard.has(stream(0, &scenario.name).next_u64())
     }
 
     /// Returns everything that the next job depends on.

@@ -86,7 +86,7 @@ pub(super) enum Purpose {
     Failover,
     /// To find the crash points.
     Files,
-    /// To find the faults that cannot affect the system.
+    /// To find the faults that cannot affect the system. Only stored searches have it.
     Effects,
     Explore(Family),
     /// To repeat or shrink a violation.
@@ -184,7 +184,7 @@ pub(super) struct Record {
     pub(super) suspicions: Vec<Suspicion>,
     /// The workload, unless nothing needs it again.
     pub(super) workload: Value,
-    /// The faults of a swarm run, each with its time.
+    /// The faults of a swarm run, each with its time. Only stored searches have one.
     pub(super) schedule: Option<Vec<Value>>,
     pub(super) points: Vec<CrashPoint>,
     /// The kinds of request that it was the first to see.
@@ -238,17 +238,12 @@ pub(super) struct Played {
     pub(super) seconds: f64,
     /// Why some of its faults had no effect, if so.
     pub(super) missed: Option<String>,
-    /// Whether the cluster was unavailable for long, or needed its operator.
+    /// Whether the cluster was unavailable for long, or needed its operator. Only releases up to
+    /// 570dc957 read it, and they need it to merge a shard.
     pub(super) stalled: bool,
     /// Whether a node logged that it installed a snapshot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_snapshot: bool,
-    /// The seeds of a random combination.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) seeds: Vec<u64>,
-    /// The hashes of the situations that it was the first to reach.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) situations: BTreeSet<u64>,
 }
 
 /// A violation in one run.

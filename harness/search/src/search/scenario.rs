@@ -1,6 +1,5 @@
 //! A scenario: a sequence of faults that starts and ends with a healthy cluster.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use faultline_spec::workload::{Layout, REST, duration_words};
@@ -26,7 +25,8 @@ const MANY_WRITES: u32 = 100;
 /// The longest wait for them after a failover. Clients send at least 20 writes per second.
 const MANY_WRITES_TIME: Duration = Duration::from_secs(10);
 
-/// Scenarios that are alike, and share clusters and time. New searches visit them in this order.
+/// Scenarios that are alike, and share clusters. Reports list them in this order. Only stored
+/// searches have `Clock`, `Swarm` and `OtherSize`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Family {
@@ -53,42 +53,26 @@ pub(super) enum Family {
 impl Family {
     /// Returns its name in reports.
     pub(super) fn label(self) -> &'static str {
-        self.row().0
-    }
-
-    /// Returns how much time it gets, relative to the others.
-    pub(super) fn weight(self) -> f64 {
-        self.row().1
-    }
-
-    /// Returns its label and its weight.
-    fn row(self) -> (&'static str, f64) {
         match self {
-            Self::Commit => ("lost commits", 80.0),
-            Self::Response => ("lost responses", 12.0),
-            Self::Return => ("returns", 12.0),
-            Self::CatchUp => ("catch-ups", 6.0),
-            // As much as all the others together that most systems have.
-            Self::Random => ("random combinations", 123.0),
-            Self::NewCluster => ("new cluster", 1.0),
-            Self::Crash => ("crashes", 6.0),
-            Self::Rest => ("rests", 5.0),
-            Self::Disk => ("disks", 15.0),
-            Self::Hook => ("hooks", 5.0),
-            Self::CrashPoint => ("crash points", 30.0),
-            Self::Hold => ("held file operations", 10.0),
-            Self::Network => ("network", 12.0),
-            Self::Clock => ("clocks", 2.0),
-            Self::Swarm => ("swarm", 8.0),
-            Self::Message => ("messages", 5.0),
-            Self::Repair => ("repairs", 5.0),
-            Self::OtherSize => ("other sizes", 4.0),
+            Self::Commit => "lost commits",
+            Self::Response => "lost responses",
+            Self::Return => "returns",
+            Self::CatchUp => "catch-ups",
+            Self::Random => "random combinations",
+            Self::NewCluster => "new cluster",
+            Self::Crash => "crashes",
+            Self::Rest => "rests",
+            Self::Disk => "disks",
+            Self::Hook => "hooks",
+            Self::CrashPoint => "crash points",
+            Self::Hold => "held file operations",
+            Self::Network => "network",
+            Self::Clock => "clocks",
+            Self::Swarm => "swarm",
+            Self::Message => "messages",
+            Self::Repair => "repairs",
+            Self::OtherSize => "other sizes",
         }
-    }
-
-    /// Whether its faults test a client rather than the servers.
-    pub(super) fn loses_responses(self) -> bool {
-        matches!(self, Self::Commit | Self::Response)
     }
 
     /// Whether its scenarios need small limits for snapshots. Those that aim at file operations do,
@@ -97,16 +81,10 @@ impl Family {
         matches!(self, Self::CatchUp | Self::CrashPoint | Self::Hold)
     }
 
-    /// Whether its scenarios make sense with any failover time.
-    pub(super) fn is_simple(self) -> bool {
-        use Family::{Commit, Crash, Disk, Hook, NewCluster, Rest};
-        matches!(self, Commit | NewCluster | Crash | Rest | Disk | Hook)
-    }
-
     /// Whether each scenario needs its own cluster, because it changes one permanently or needs a
     /// new one.
     pub(super) fn runs_alone(self) -> bool {
-        matches!(self, Self::NewCluster | Self::Repair | Self::Swarm)
+        matches!(self, Self::NewCluster | Self::Repair)
     }
 }
 
@@ -117,37 +95,53 @@ pub(super) struct Scenario {
     pub(super) family: Family,
     /// The choices that it requires of its cluster.
     pub(super) setup: Setup,
-    /// Its faults, targets and moments. Scenarios with new pairs of these come first.
-    pub(super) choices: BTreeSet<String>,
-    /// How promising it is, relative to the others of its family.
-    pub(super) weight: f64,
+    pub(super) rank: Rank,
     /// Whether it may leave a correct node broken, so that nothing can follow it on its cluster.
     pub(super) is_last: bool,
     /// Whether it begins before the first operation of its cluster.
     pub(super) is_first: bool,
-    /// The seeds of a random combination.
-    pub(super) seeds: Vec<u64>,
     pub(super) steps: Vec<Value>,
     pub(super) needs: Needs,
 }
 
+/// The place of a scenario in its family. The lowest comes first, and the seed breaks ties.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Rank {
+    /// Whether learning suggests that it has no effect.
+    pub(super) is_postponed: bool,
+    /// The variations of a scenario have a later round than the scenario itself.
+    pub(super) round: usize,
+    /// How often nodes execute the file operation that it aims at. Random faults miss rare ones.
+    pub(super) frequency: u64,
+}
+
 impl Scenario {
-    /// Adds to the choices by which its novelty is rated.
-    pub(super) fn choosing(mut self, choices: &[&str]) -> Self {
-        self.choices.extend(choices.iter().map(ToString::to_string));
+    pub(super) fn in_round(mut self, round: usize) -> Self {
+        self.rank.round = round;
         self
     }
 
-    /// Lets the others of its family go first, because learning suggests that it has no effect.
+    /// Lets the others of its family go first.
     pub(super) fn postpone(&mut self) {
-        self.weight /= 20.0;
+        self.rank.is_postponed = true;
     }
 
-    /// Whether it can begin before failover is measured. That decides how long a cluster may stall,
-    /// so it must not require writes during a fault.
+    /// Whether it can begin before failover is measured. Only then is an outage during a fault a
+    /// finding, so a scenario that tests for one must wait.
     pub(super) fn needs_no_timing(&self) -> bool {
         let requires_writes = |step: &Value| step["on"]["served"]["without"].is_string();
-        self.family.is_simple() && !self.steps.iter().any(requires_writes)
+        match self.family {
+            Family::NewCluster | Family::Commit | Family::CrashPoint | Family::Hold => true,
+            Family::Crash | Family::Rest | Family::Disk | Family::Hook => {
+                !self.steps.iter().any(requires_writes)
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether its victim is the leader.
+    pub(super) fn aims_at_leader(&self) -> bool {
+        self.steps.iter().any(|step| step["name"]["victim"] == "leader")
     }
 
     /// Adds up its steps that have a length. No shorter `duration` is valid.
@@ -213,17 +207,13 @@ impl<'a> Writer<'a> {
             setup = self.subject.with_small_snapshots(setup);
         }
         let needs = Needs::of_steps(&steps);
-        let victim = steps.iter().filter_map(|step| step["name"]["victim"].as_str());
-        let choices = needs.iter().chain(victim).map(String::from).collect();
         Scenario {
             name,
             family,
             setup,
-            choices,
-            weight: 1.0,
+            rank: Rank::default(),
             is_last: false,
             is_first: false,
-            seeds: Vec::new(),
             needs,
             steps,
         }
@@ -315,12 +305,7 @@ impl<'a> Writer<'a> {
 
     /// Keeps the victim away until it needs a snapshot, and lets it return.
     pub(super) fn miss_many_writes(&self, kind: &str) -> Vec<Value> {
-        let mut away = fault(kind, VICTIM);
-        // Otherwise TCP would deliver the missed entries after the heal.
-        if kind == "partition" {
-            away[kind]["mode"] = "reject".into();
-        }
-        let mut step = timed(self.many_writes_limit(), away);
+        let mut step = timed(self.many_writes_limit(), absence(kind));
         step[0]["until"] = json!({ "served": { "writes": MANY_WRITES, "without": VICTIM } });
         step
     }
@@ -399,6 +384,21 @@ impl<'a> Writer<'a> {
         [self.restart(), self.ready(), self.depend_on(victim)].concat()
     }
 
+    /// Waits until the victim is back. Equal digests then show that it has the right state. Without
+    /// digests, a majority has to depend on it.
+    pub(super) fn verify(&self, victim: &str) -> Vec<Value> {
+        let test = if self.subject.has_digests() { vec![] } else { self.depend_on(victim) };
+        [self.ready(), test].concat()
+    }
+
+    /// Like [`Self::verify`], in a scenario that has named the `other` node already.
+    pub(super) fn verify_again(&self) -> Vec<Value> {
+        if self.subject.has_digests() {
+            return self.all_ready();
+        }
+        [self.all_ready(), inject("kill", "$other"), self.depend()].concat()
+    }
+
     /// Like [`Self::expose`], in a scenario that has named the `other` node already.
     pub(super) fn expose_again(&self) -> Vec<Value> {
         if !self.subject.allows("kill") {
@@ -433,6 +433,16 @@ pub(super) fn name(name: &str, target: &str) -> Vec<Value> {
 /// Returns a fault that has no parameter but its node.
 pub(super) fn fault(kind: &str, node: &str) -> Value {
     json!({ kind: { if kind == "partition" { "isolate" } else { "node" }: node } })
+}
+
+/// Returns a fault that makes the victim miss writes.
+pub(super) fn absence(kind: &str) -> Value {
+    let mut away = fault(kind, VICTIM);
+    // Otherwise TCP would deliver the missed entries after the heal.
+    if kind == "partition" {
+        away[kind]["mode"] = "reject".into();
+    }
+    away
 }
 
 /// Only pages are torn, because the other modes tear more than ext4 does.

@@ -1,11 +1,10 @@
 //! Writes the workload of a run: a cluster, its clients, and the rules of its scenarios.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::Duration;
 
-use faultline_spec::workload::{WorkloadSyntax, duration_words};
-use faultline_spec::{shipped, yaml};
+use faultline_spec::workload::duration_words;
+use faultline_spec::yaml;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -31,10 +30,6 @@ pub(super) const VERSION: &str = "system.version";
 const STATUS_PAUSE: &str = "80ms";
 /// How long a run without faults lasts.
 pub(super) const BASELINE: Duration = Duration::from_secs(3);
-/// The swarm workloads for the reference node, and for system files.
-const OWN_SWARMS: [&str; 3] = ["swarm.yaml", "swarm-disks.yaml", "swarm-members.yaml"];
-const SWARMS: [&str; 3] =
-    ["systems/swarm.yaml", "systems/swarm-power.yaml", "systems/swarm-disks.yaml"];
 
 /// The choices of a run: its client, and values by their key in a workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -98,43 +93,6 @@ impl Subject {
         let mut own = self.with_faults(setup, timing, seed, &needs);
         own["duration"] = duration_words(Duration::from_secs(duration.as_secs())).into();
         own["faults"] = rules.into();
-        self.workload(setup, self.client(setup), &own)
-    }
-
-    /// Returns the names of the swarm workloads that the system supports.
-    pub(super) fn swarms(&self) -> Vec<&'static str> {
-        let mut names = Vec::from(if self.file.is_some() { SWARMS } else { OWN_SWARMS });
-        // Seeds choose different faults, so one seed does not show that all are allowed.
-        let is_supported = |name: &str, seed| {
-            let workload = self.swarm(name, &self.default_setup(), &Timing::default(), seed);
-            Needs::of(&workload).kinds().all(|kind| self.allows(kind))
-                && self.validate(&workload).is_ok()
-        };
-        names.retain(|name| (0..3).all(|seed| is_supported(name, seed)));
-        names
-    }
-
-    /// Returns a swarm workload with the values that a seed draws.
-    pub(super) fn swarm(&self, name: &str, setup: &Setup, timing: &Timing, seed: u64) -> Value {
-        let path = Path::new(name);
-        let text = shipped::original(Path::new(name));
-        let parsed = yaml::parse_with::<Value>(
-            &WorkloadSyntax::FILE,
-            path,
-            text.unwrap_or_default(),
-            &[],
-            seed,
-        );
-        let mut swarm = parsed.map(|parsed| parsed.value).unwrap_or_default();
-        swarm["seed"] = seed.into();
-        if self.file.is_none() {
-            merge(&mut swarm, &self.overrides);
-            return swarm;
-        }
-        let mut own = self.with_faults(setup, timing, seed, &Needs::default());
-        for key in ["duration", "swarm", "budget", "faults", "seed"] {
-            own[key] = swarm[key].take();
-        }
         self.workload(setup, self.client(setup), &own)
     }
 

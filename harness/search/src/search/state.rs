@@ -41,14 +41,12 @@ pub struct State {
     pub(super) measured: BTreeMap<String, u64>,
     /// The kinds of faults that had no effect while the search learned.
     pub(super) pointless: BTreeSet<String>,
-    /// The hashes of the situations that runs have reached.
-    pub(super) situations: BTreeSet<u64>,
-    /// The seeds of each random combination that reached a new situation.
-    pub(super) fruitful: Vec<Vec<u64>>,
     /// The operations that a client lacks, each with that client.
     pub(super) unsupported: BTreeSet<(String, String)>,
     /// None until nodes have run with their file operations intercepted.
     pub(super) points: Option<Vec<CrashPoint>>,
+    /// The phases in which they were.
+    pub(super) observed_phases: BTreeSet<String>,
     /// The kinds of request that nodes have responded to.
     pub(super) requests: Requests,
     /// The names of those that some run found too rare for a scenario.
@@ -114,8 +112,6 @@ pub(super) struct Plays {
     pub(super) complete: u64,
     /// In how many of those plays a node installed a snapshot.
     pub(super) with_snapshot: u64,
-    /// How often it stalled or was not reached.
-    pub(super) futile: u64,
     /// Whether a violation may have happened in it.
     pub(super) has_failed: bool,
     /// Whether it was complete on a cluster that worked until the final reads.
@@ -133,6 +129,8 @@ pub(super) struct Uses {
     /// Whether a cluster with it has served.
     pub(super) works: bool,
     pub(super) checked: u64,
+    /// The runs that only repeated a finding which was reproduced.
+    pub(super) repeats: u64,
     /// The errors of the runs in which it was the only choice that had never worked.
     failures: Vec<String>,
 }
@@ -178,6 +176,15 @@ impl State {
         self.spent.get(&purpose).copied().unwrap_or_default()
     }
 
+    /// Whether a cluster with a choice of a setup has served.
+    pub(super) fn works(&self, choice: &str) -> bool {
+        self.choices.get(choice).is_some_and(|uses| uses.works)
+    }
+
+    pub(super) fn has_given_up(&self, choice: &str) -> bool {
+        self.choices.get(choice).and_then(Uses::failure).is_some()
+    }
+
     /// Whether a run without faults has measured how fast the system serves.
     pub(super) fn has_baseline(&self) -> bool {
         self.timing.rate > 0.0
@@ -194,9 +201,8 @@ impl State {
 
     /// Whether crash points are lacking, and no cluster has served on a disk that can fail either.
     pub(super) fn lacks_disk_faults(&self) -> bool {
-        let works = |choice: String| self.choices.get(&choice).is_some_and(|uses| uses.works);
         let disks = Setup::default().prepared_for(["power_loss", "disk"]);
-        self.lacks_crash_points() && !disks.choices().any(works)
+        self.lacks_crash_points() && !disks.choices().any(|choice| self.works(&choice))
     }
 
     /// Whether a run is the first of its kind, so that a reader may want to see it.
@@ -217,7 +223,6 @@ impl State {
             tries: 0,
             complete: 0,
             with_snapshot: 0,
-            futile: 0,
             has_failed: false,
             has_passed: false,
             outage: None,
@@ -235,7 +240,7 @@ impl State {
             return;
         }
 
-        self.add_situations(record);
+        self.register_combinations(record);
         self.count_run(record);
         self.note_overhead(record);
         self.note_routine_messages(record);
@@ -272,16 +277,11 @@ impl State {
         self.spent.entry(record.purpose).or_default().seconds += record.took;
     }
 
-    fn add_situations(&mut self, record: &Record) {
-        for played in &record.scenarios {
-            self.situations.extend(&played.situations);
-            // No catalog lists a random combination. If it reached something new, others vary it.
-            let is_random = !played.seeds.is_empty();
-            if is_random {
+    /// No catalog lists the random combinations.
+    fn register_combinations(&mut self, record: &Record) {
+        if record.purpose == Purpose::Explore(Family::Random) {
+            for played in &record.scenarios {
                 self.register_scenario(Family::Random, &played.name);
-                if !played.situations.is_empty() {
-                    self.fruitful.push(played.seeds.clone());
-                }
             }
         }
     }
@@ -380,12 +380,21 @@ impl State {
                 }
                 self.timing.missed.extend(record.timing.missed.clone());
             }
-            (Purpose::Files, Outcome::Checked | Outcome::Unknown(_)) => {
-                self.points = Some(record.points.clone());
-                self.copies = record.copies;
-            }
+            (Purpose::Files, Outcome::Checked | Outcome::Unknown(_)) => self.add_points(record),
             _ => {}
         }
+    }
+
+    fn add_points(&mut self, record: &Record) {
+        let points = self.points.get_or_insert_default();
+        for new in &record.points {
+            if !points.iter().any(|known| known.phase == new.phase && known.is_like(new)) {
+                points.push(new.clone());
+            }
+        }
+        let begun = record.scenarios.iter().filter(|phase| phase.seconds > 0.0);
+        self.observed_phases.extend(begun.map(|phase| phase.name.clone()));
+        self.copies = record.copies;
     }
 
     fn add_played(&mut self, record: &Record, rule: usize) {
@@ -402,7 +411,6 @@ impl State {
         let breaks_cluster =
             |it: &Sighting| it.is_timeout || check_of(&it.fingerprint) == nodes_alive::NAME;
         plays.has_passed |= plays.missed.is_none() && !record.violations.iter().any(breaks_cluster);
-        plays.futile += u64::from(played.stalled || played.missed.is_some());
 
         let is_outage = |it: &&Sighting| {
             Stall::of(&it.fingerprint).is_some_and(Stall::is_outage) && it.rules == [rule]
@@ -417,13 +425,14 @@ impl State {
     /// Counts the choices of a run. Returns whether it failed because of the one choice that has
     /// never worked.
     fn add_choices(&mut self, record: &Record) -> bool {
-        let is_new = |choice: &String| !self.choices.get(choice).is_some_and(|uses| uses.works);
-        let new: Vec<_> = record.setup.choices().filter(is_new).collect();
+        let new = Vec::from_iter(record.setup.choices().filter(|choice| !self.works(choice)));
+        let is_repeat = self.findings.has_reproduced(&record.violations);
         for choice in record.setup.choices() {
             let is_only_new = new == [choice.as_str()];
             let uses = self.choices.entry(choice).or_default();
             *uses.runs.entry(record.purpose).or_default() += 1;
             uses.checked += u64::from(record.outcome == Outcome::Checked);
+            uses.repeats += u64::from(is_repeat);
             match &record.outcome {
                 Outcome::Failed(why) if is_only_new => uses.failures.push(why.clone()),
                 Outcome::Failed(_) => {}

@@ -52,6 +52,8 @@ pub struct Subject {
     pub(super) options: BTreeMap<String, Vec<Value>>,
     /// The faults, clients, hooks and versions that are omitted, each with the reason.
     pub(super) omitted: BTreeMap<String, String>,
+    /// The versions whose program is missing. They stay in `options`, which identify the build.
+    pub(super) uninstalled: BTreeSet<String>,
 }
 
 impl Subject {
@@ -86,6 +88,7 @@ impl Subject {
             has_built_in_store: false,
             options: BTreeMap::new(),
             omitted,
+            uninstalled: BTreeSet::new(),
         };
 
         // The rest is filled in steps, because later steps validate workloads that need the earlier
@@ -112,6 +115,7 @@ impl Subject {
             subject.sizes[place].1 =
                 subject.validate(&subject.without_faults(&setup))?.system.layout();
         }
+        subject.uninstalled = subject.uninstalled_versions();
         Ok(subject)
     }
 
@@ -174,6 +178,23 @@ impl Subject {
 
     pub(super) fn has_leader(&self) -> bool {
         self.file.as_ref().is_none_or(SystemFile::reports_leader)
+    }
+
+    /// Whether a run compares the states of the nodes after each scenario.
+    pub(super) fn has_digests(&self) -> bool {
+        self.file.as_ref().is_some_and(SystemFile::has_digest_probe)
+    }
+
+    /// Whether a value of an option is no version whose program is missing.
+    pub(super) fn is_installed(&self, key: &str, value: &Value) -> bool {
+        key != VERSION || value.as_str().is_none_or(|version| !self.uninstalled.contains(version))
+    }
+
+    /// Returns the versions to which a node can be upgraded.
+    pub(super) fn upgrades(&self) -> impl Iterator<Item = &str> {
+        let all = self.file.iter().flat_map(|file| &file.search.upgrades);
+        let installed = all.filter(|version| !self.uninstalled.contains(*version));
+        installed.map(String::as_str).filter(|_| self.options.contains_key(VERSION))
     }
 
     /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
@@ -256,6 +277,26 @@ impl Subject {
             }
         }
         setup
+    }
+
+    /// Returns the versions for which fewer nodes find their program than for the default one.
+    fn uninstalled_versions(&self) -> BTreeSet<String> {
+        let versions = self.options.get(VERSION).into_iter().flatten().filter_map(Value::as_str);
+        let usual = self.found_programs(&self.default_setup());
+        let missing = versions.filter(|version| {
+            self.found_programs(&self.default_setup().with(VERSION, *version)) < usual
+        });
+        missing.map(String::from).collect()
+    }
+
+    /// Counts the nodes whose program exists. An invalid workload is left to its run to report.
+    fn found_programs(&self, setup: &Setup) -> usize {
+        let (Some(file), Ok(workload)) = (&self.file, self.validate(&self.without_faults(setup)))
+        else {
+            return usize::MAX;
+        };
+        let nodes = workload.system.node_names();
+        nodes.iter().filter_map(|node| program_of(file, &workload.system, node, false)).count()
     }
 
     fn sizes(&self) -> Vec<u32> {

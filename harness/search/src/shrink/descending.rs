@@ -7,7 +7,7 @@ use anyhow::Context;
 
 use super::descent::{CandidateId, Descent, NextRun};
 use super::runs::{Outcome, Runs, write};
-use crate::runner::{Planner, Run, RunPlan, Runner};
+use crate::runner::{Planner, Run, RunPlan, Runner, Shortcuts};
 
 /// Runs a descent until it has nothing left to try, or the runner ends. Files go into `scratch`.
 pub(super) fn run(
@@ -72,8 +72,8 @@ impl Planner for Descending<'_> {
         Ok(run.discard()?)
     }
 
-    fn needs_mutation_score(&self) -> bool {
-        false
+    fn shortcuts(&self, _: &RunPlan) -> Shortcuts {
+        Shortcuts { skips_mutation_score: true, ..Shortcuts::default() }
     }
 
     fn needs_verdict(&self, run: &Run) -> bool {

@@ -75,7 +75,9 @@ fn smaller_rules(rule: &Value) -> Vec<Value> {
     }
     for place in faulty.into_iter().filter(|place| steps[*place]["on"]["file"].is_object()) {
         let mut steps = steps.clone();
-        steps[place] = json!({ "inject": steps[place]["inject"] });
+        if let Some(step) = steps[place].as_object_mut() {
+            step.retain(|key, _| key != "on" && key != "within");
+        }
         sequences.push(steps);
     }
 

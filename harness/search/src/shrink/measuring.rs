@@ -6,7 +6,7 @@ use std::path::Path;
 use super::case::Case;
 use super::rate::Rate;
 use super::runs::{Outcome, Runs, write};
-use crate::runner::{Planner, Run, RunPlan, Runner};
+use crate::runner::{Planner, Run, RunPlan, Runner, Shortcuts};
 
 /// A case that was measured.
 #[derive(Debug)]
@@ -62,8 +62,8 @@ impl Planner for Measuring<'_> {
         Ok(())
     }
 
-    fn needs_mutation_score(&self) -> bool {
-        false
+    fn shortcuts(&self, _: &RunPlan) -> Shortcuts {
+        Shortcuts { skips_mutation_score: true, ..Shortcuts::default() }
     }
 
     fn needs_verdict(&self, run: &Run) -> bool {

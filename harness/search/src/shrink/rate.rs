@@ -18,11 +18,6 @@ impl Rate {
         self.runs += 1;
     }
 
-    /// Whether it rests on enough runs, of which there may be `runs_max`.
-    pub(crate) fn is_measured(self, runs_max: u32) -> bool {
-        self.hits >= HITS || self.runs >= runs_max
-    }
-
     /// Returns the fraction of runs with the violation.
     pub fn fraction(self) -> f64 {
         f64::from(self.hits) / f64::from(self.runs.max(1))

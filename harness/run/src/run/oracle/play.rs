@@ -266,6 +266,7 @@ fn options() -> Options {
         command: String::new(),
         commit: None,
         fail_fast: false,
+        ends_after_violation: false,
         hold: false,
         publish: Vec::new(),
         ready: None,

@@ -29,7 +29,7 @@ pub(super) fn catch_ups(writer: &Writer<'_>) -> Vec<Scenario> {
                 let title = format!("{fault} {victim} for many writes; it {words}");
                 let mut scenario = writer.scenario(Family::CatchUp, title, steps);
                 writer.postpone_if_stalling(&mut scenario, &victim, fault);
-                all.push(scenario.choosing(&[words]));
+                all.push(scenario);
             }
         }
     }

@@ -14,15 +14,16 @@ type NamedSteps = (String, Vec<Vec<Value>>);
 
 /// Returns the scenarios with power losses, slow disks and failing disks.
 pub(super) fn disks(writer: &Writer<'_>) -> Vec<Scenario> {
-    let mut all = power_losses(writer);
-    let partitions = writer.absences().into_iter().filter(|(_, fault)| *fault == "partition");
+    let mut all = Vec::from_iter(writer.victims().iter().flat_map(|it| failing(writer, it)));
+    for (name, steps) in power_losses(writer) {
+        all.push(writer.scenario(Family::Disk, name, steps).in_round(1));
+    }
     if writer.voters() > 2 {
-        for (victim, _) in partitions {
-            all.extend(around_return(writer, &victim));
+        for (name, steps) in writer.victims().iter().flat_map(|it| around_return(writer, it)) {
+            all.push(writer.scenario(Family::Disk, name, steps).in_round(2));
         }
     }
-    let all = all.into_iter().map(|(name, steps)| writer.scenario(Family::Disk, name, steps));
-    all.chain(writer.victims().iter().flat_map(|victim| failing(writer, victim))).collect()
+    all
 }
 
 /// All nodes or one victim lose power, with and without a torn write.
@@ -76,13 +77,8 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
             let is_last = ending.is_empty();
             let scenario = writer.scenario(Family::Disk, name, vec![fail.concat(), ending]);
             // Only if later writes succeed can a failed one leave a hole, and a leader steps down.
-            let always_fails = disk["share"].is_null();
-            let weight = match (always_fails, victim) {
-                (true, _) => 1.0,
-                (false, "leader") => 2.0,
-                (false, _) => 8.0,
-            };
-            all.push(Scenario { is_last, weight, ..scenario.choosing(&[what, words]) });
+            let may_leave_hole = !disk["share"].is_null() && victim != "leader";
+            all.push(Scenario { is_last, ..scenario.in_round(usize::from(!may_leave_hole)) });
         }
     }
     all

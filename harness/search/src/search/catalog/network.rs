@@ -1,11 +1,10 @@
-//! Scenarios in which links are slow or unreliable, and those with clock skew.
+//! Scenarios in which links are slow or unreliable.
 
 use std::time::Duration;
 
 use faultline_spec::workload::duration_words;
 use serde_json::{Value, json};
 
-use crate::search::clients::Client;
 use crate::search::scenario::{
     Family, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, timed,
 };
@@ -43,11 +42,11 @@ pub(super) fn links(writer: &Writer<'_>) -> Vec<Scenario> {
             ];
             let busy = writer.scenario(Family::Network, format!("{state}; {event}"), steps);
             // A reset matters only while messages are in flight, and new writes repair its damage.
-            let weight = if state == SLOW && busy.needs.has("connections") { 3.0 } else { 1.0 };
+            let is_promising = state == SLOW && busy.needs.has("connections");
             let name = format!("idle; {}", busy.name);
             let setup = busy.setup.clone().with(IDLE, true);
-            all.push(Scenario { name, setup, weight, ..busy.clone() }.choosing(&[state, IDLE]));
-            all.push(busy.choosing(&[state, "busy"]));
+            all.push(Scenario { name, setup, ..busy.clone() }.in_round(usize::from(!is_promising)));
+            all.push(busy.in_round(1));
         }
     }
     all
@@ -69,34 +68,4 @@ fn events(writer: &Writer<'_>) -> [(&'static str, Vec<Value>); 2] {
         ("reset connections", [name("victim", &writer.follower()), resets].concat()),
         ("fail over", failover.concat()),
     ]
-}
-
-/// The wall clock of one node jumps, as when NTP corrects it, and the node is isolated.
-pub(super) fn clocks(writer: &Writer<'_>) -> Vec<Scenario> {
-    let mut all = Vec::new();
-    let can_partition = writer.voters() > 2 && writer.subject.allows("partition");
-    // Leases guarantee their time only under a small drift.
-    if writer.subject.clients.iter().all(Client::holds_locks) {
-        return all;
-    }
-    for victim in writer.victims() {
-        // An outage that lasts as long as the skew must not look endless.
-        for jump in ["+5s", "-5s"] {
-            let steps = vec![
-                name("victim", &victim),
-                inject_fault(json!({ "clock": { "node": VICTIM, "jump": jump } })),
-                if can_partition {
-                    [writer.wait(0.5), inject("partition", VICTIM)].concat()
-                } else {
-                    vec![]
-                },
-                writer.wait(1.5),
-                heal(VICTIM),
-                writer.expose(&victim),
-            ];
-            let name = format!("set the clock of {victim} by {jump}");
-            all.push(writer.scenario(Family::Clock, name, steps).choosing(&[jump]));
-        }
-    }
-    all
 }

@@ -96,7 +96,6 @@ fn replacements(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
 
 /// The victim is upgraded to each listed version, and the cluster then depends on it.
 fn upgrades(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
-    let versions = writer.subject.file.iter().flat_map(|file| &file.search.upgrades);
     let scenario = |version: &str| {
         let upgrade = json!({ "upgrade": { "node": VICTIM, "to": "next" } });
         let steps = vec![
@@ -110,5 +109,5 @@ fn upgrades(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
         scenario.setup = scenario.setup.with(VERSION, Value::Null).with("system.next", version);
         scenario
     };
-    versions.map(String::as_str).map(scenario).collect()
+    writer.subject.upgrades().map(scenario).collect()
 }

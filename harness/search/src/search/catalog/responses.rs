@@ -18,9 +18,6 @@ const LOSS_TIME_MAX: Duration = Duration::from_secs(10);
 const LOST_FRACTION: &str = "40%";
 /// An operation may need ten responses in a row.
 const LOST_FRACTION_OF_ALL: &str = "15%";
-/// The first commits come before the scenarios that hit any request. Those seldom hit a commit if
-/// an operation has many requests, and their findings have more lost responses to read through.
-const ANY_REQUEST_WEIGHT: f64 = 0.45;
 /// Of a protocol that cannot be read, each of so many requests is hit in turn, each for so long.
 const POSITIONS: u64 = 8;
 const POSITION_TIME: Duration = Duration::from_secs(1);
@@ -92,8 +89,7 @@ fn of_any_request<'a>(
             let loss = Loss { client, kind: &any, way, is_late };
             let keys = [("share", json!(LOST_FRACTION_OF_ALL))];
             let steps = step(&loss.fault(writer), &keys, LOSS_TIME_MAX, 2 * LOSS_OPERATIONS);
-            let scenario = loss.scenario(writer, Family::Commit, steps);
-            all.push(Scenario { weight: ANY_REQUEST_WEIGHT * scenario.weight, ..scenario });
+            all.push(loss.scenario(writer, Family::Commit, steps));
         }
     }
     all
@@ -136,13 +132,11 @@ impl Loss<'_> {
         );
         // A delay lets another writer in. Clients retry less often after a reset, and a read seldom
         // changes anything.
-        let factor = |applies, factor| if applies { factor } else { 1.0 };
-        let weight = factor(is_late, 2.0)
-            * factor(way == Instead::Reset, 0.5)
-            * factor(kind.purpose == RequestPurpose::Read, 0.1);
-        let scenario = writer.scenario(family, name, vec![steps]);
+        let drawbacks = [!is_late, way == Instead::Reset, kind.purpose == RequestPurpose::Read];
+        let round = drawbacks.into_iter().filter(|applies| *applies).count();
+        let scenario = writer.scenario(family, name, vec![steps]).in_round(round);
         let setup = scenario.setup.clone().with(CLIENT, client.name.as_str());
-        Scenario { weight, setup, ..scenario }.choosing(&[&kind.name, &way.to_string()])
+        Scenario { setup, ..scenario }
     }
 }
 

@@ -8,16 +8,14 @@ use crate::search::scenario::{
     wait,
 };
 
-/// The plain rest comes first, because its finding needs no fault.
-const PLAIN_WEIGHT: f64 = 4.0;
-
 /// The clients rest on a healthy cluster, before a restart, around a hook, and during a return.
 pub(super) fn rests(writer: &Writer<'_>) -> Vec<Scenario> {
     let plain = writer.scenario(Family::Rest, "clients rest".into(), vec![rest(), writer.run_on()]);
-    let mut all = vec![Scenario { weight: PLAIN_WEIGHT, ..plain }];
+    // The plain rest comes first, because its finding needs no fault.
+    let mut all = vec![plain];
     let scenario = |words: String, victim: &str, steps: Vec<_>| {
         let steps = vec![name("victim", victim), steps, writer.expose(victim)];
-        writer.scenario(Family::Rest, words, steps)
+        writer.scenario(Family::Rest, words, steps).in_round(1)
     };
 
     for victim in writer.victims() {

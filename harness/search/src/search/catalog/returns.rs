@@ -117,7 +117,7 @@ fn one_return(
     let then = second.words();
     let mut scenario = writer.scenario(Family::Return, format!("{away}; {then} {when}"), steps);
     writer.postpone_if_stalling(&mut scenario, first.target, first.fault);
-    scenario.choosing(&[&away, &format!("then {then}"), when])
+    scenario
 }
 
 /// One node, or all of them, is away. Nothing else fails meanwhile.
@@ -139,9 +139,11 @@ pub(super) fn crashes(writer: &Writer<'_>) -> Vec<Scenario> {
                     writer.wait(0.5),
                     ending(writer, fault),
                 ];
-                let scenario =
-                    writer.scenario(Family::Crash, format!("{fault} {victim} {words}"), steps);
-                all.push(scenario.choosing(&[words]));
+                all.push(writer.scenario(
+                    Family::Crash,
+                    format!("{fault} {victim} {words}"),
+                    steps,
+                ));
             }
         }
     }

@@ -1,29 +1,29 @@
-//! Turns a list of seeds into a scenario. The first seed chooses the cluster, and each other one a
-//! move: a fault or a heal, and what to wait for afterwards. Every list gives a valid scenario, so
-//! a list can be varied one move at a time.
+//! Builds a scenario from random moves: each is a fault or a heal, and what to wait for afterwards.
 
 use std::time::Duration;
 
-use faultline_base::random::{Random, stream};
+use faultline_base::random::Random;
 use faultline_spec::workload::REST;
 use faultline_spec::yaml::in_line;
 use serde_json::{Value, json};
 
-use super::pool::{Effect, Entry, Pool};
+use super::pool::{Effect, Entry, Learned, Pool};
 use crate::search::crash_points::LOAD;
-use crate::search::job::Jobs;
 use crate::search::scenario::{
     Family, INSTANT, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, rest, timed, wait,
 };
 
 /// The names of the voters. The first one leads when the scenario begins.
 const NODES: [&str; 5] = ["$a", "$b", "$c", "$d", "$e"];
+/// The fewest and the most moves.
+const MOVES_MIN: u64 = 2;
+const MOVES_MAX: u64 = 5;
 /// How often a move tries before it gives up.
 const ATTEMPTS_MAX: usize = 30;
 /// A fault that lasts less may meet nothing to affect.
 const FAULT_TIME_MIN: Duration = Duration::from_millis(500);
 /// The probability that the cluster is chosen at random, instead of being the first one.
-const ANY_CLUSTER_PROBABILITY: f64 = 0.25;
+const ANY_CLUSTER_PROBABILITY: f64 = 0.5;
 /// A rest takes longer than most scenarios, so it is chosen less often than the other waits.
 const REST_PROBABILITY: f64 = 0.5;
 /// The probability that a stalled disk holds only one kind of file operation.
@@ -33,25 +33,27 @@ const RESTART_PROBABILITY: f64 = 0.5;
 /// How much each active fault adds to the probability that a move is a heal.
 const HEAL_PROBABILITY_PER_FAULT: f64 = 0.35;
 
-/// Returns the scenario of some seeds, unless it has no fault.
-pub(super) fn scenario(jobs: &Jobs<'_>, pool: &Pool, seeds: &[u64]) -> Option<Scenario> {
-    let (cluster, moves) = seeds.split_first()?;
-    let mut random = stream(*cluster, "cluster");
-    let writers = Writer::all(jobs.subject, &jobs.state.timing);
+/// Returns a random scenario, unless it has no fault.
+pub(in crate::search) fn combination(
+    learned: Learned<'_>,
+    pool: &Pool,
+    random: &mut Random,
+) -> Option<Scenario> {
+    let writers = Writer::all(learned.subject, learned.timing);
     let writer =
         if random.chance(ANY_CLUSTER_PROBABILITY) { *random.pick(&writers)? } else { writers[0] };
 
-    let mut combination = Combination::new(jobs, pool, writer);
-    for seed in moves {
-        combination.add_move(&mut stream(*seed, "move"));
+    let mut combination = Combination::new(learned, pool, writer);
+    for _ in 0..MOVES_MIN + random.below(MOVES_MAX - MOVES_MIN + 1) {
+        combination.add_move(random);
     }
     let is_first = random.chance(0.5);
-    Some(Scenario { seeds: seeds.into(), ..combination.finish(is_first, &mut random)? })
+    combination.finish(is_first, random)
 }
 
 /// A scenario that is being built, move by move.
 struct Combination<'a> {
-    jobs: &'a Jobs<'a>,
+    learned: Learned<'a>,
     pool: &'a Pool,
     writer: Writer<'a>,
     nodes: &'static [&'static str],
@@ -65,7 +67,7 @@ struct Combination<'a> {
 }
 
 impl<'a> Combination<'a> {
-    fn new(jobs: &'a Jobs<'a>, pool: &'a Pool, writer: Writer<'a>) -> Self {
+    fn new(learned: Learned<'a>, pool: &'a Pool, writer: Writer<'a>) -> Self {
         let nodes = &NODES[..writer.nameable().clamp(1, NODES.len())];
         let target = |node| {
             if node == NODES[0] {
@@ -78,7 +80,7 @@ impl<'a> Combination<'a> {
         };
         let steps = nodes.iter().flat_map(|node| name(&node[1..], &target(*node))).collect();
         Self {
-            jobs,
+            learned,
             pool,
             writer,
             nodes,
@@ -105,7 +107,7 @@ impl<'a> Combination<'a> {
 
     /// Chooses a fault and its target. Returns none if they do not fit the faults so far.
     fn choose(&self, random: &mut Random) -> Option<(&'a Entry, &'static str)> {
-        let entry = self.pool.choose(self.jobs, random).filter(|it| self.may_join(it))?;
+        let entry = self.pool.choose(self.learned, random).filter(|it| self.may_join(it))?;
 
         // The first node, which is the leader, is listed twice to double its chance. A node takes a
         // further fault only if its active ones just impair it, and are of other kinds.
@@ -194,7 +196,7 @@ impl<'a> Combination<'a> {
 
     /// Lets a stalled disk hold only one kind of file operation, so that other threads overtake it.
     fn narrow_to_one_operation(&self, options: &mut Value, random: &mut Random) {
-        let points = self.jobs.state.points.as_deref().unwrap_or_default();
+        let points = self.learned.points.unwrap_or_default();
         // Those of the other phases would seldom come.
         let of_load = Vec::from_iter(points.iter().filter(|point| point.phase == LOAD));
         if let Some(point) = random.pick(&of_load)
@@ -213,7 +215,7 @@ impl<'a> Combination<'a> {
             step[0]["until"] = event;
             step
         };
-        let points = self.jobs.state.points.as_deref().unwrap_or_default();
+        let points = self.learned.points.unwrap_or_default();
         let (words, steps) = match (random.below(12), random.pick(points), random.pick(self.nodes))
         {
             (0..3, ..) => return,

@@ -1,20 +1,31 @@
 //! The faults from which random combinations are made, as far as the system supports them.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_base::random::Random;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::search::crash_points::ever_executes;
-use crate::search::job::Jobs;
+use crate::search::crash_points::{CrashPoint, ever_executes};
 use crate::search::scenario::{Family, Writer, name, timed};
 use crate::search::setup::{Setup, VERSION};
 use crate::search::subject::Subject;
+use crate::search::timing::Timing;
 
 /// The chance that a fault is chosen although learning suggests that it has no effect.
 const UNLIKELY: f64 = 0.1;
+
+/// What a search knows of its system so far.
+#[derive(Clone, Copy)]
+pub(in crate::search) struct Learned<'a> {
+    pub(in crate::search) subject: &'a Subject,
+    pub(in crate::search) timing: &'a Timing,
+    /// None until a run has observed the file operations.
+    pub(in crate::search) points: Option<&'a [CrashPoint]>,
+    /// The kinds of faults that had no effect.
+    pub(in crate::search) pointless: &'a BTreeSet<String>,
+}
 
 /// What a fault does to its node, which decides what it can be combined with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -79,14 +90,14 @@ impl Pool {
     }
 
     /// Chooses a fault. Returns none if that one cannot work, and mostly if it is unlikely to.
-    pub(super) fn choose(&self, jobs: &Jobs<'_>, random: &mut Random) -> Option<&Entry> {
+    pub(super) fn choose(&self, learned: Learned<'_>, random: &mut Random) -> Option<&Entry> {
         // Each row gets as many lots as its weight.
         let lots =
             Vec::from_iter(self.0.iter().flat_map(|(weight, entries)| vec![entries; *weight]));
         let entries = *random.pick(&lots)?;
         let entry = random.pick(entries)?;
-        let writer = Writer::all(jobs.subject, &jobs.state.timing)[0];
-        let is_chosen = entry.may_affect(jobs) || random.chance(UNLIKELY);
+        let writer = Writer::all(learned.subject, learned.timing)[0];
+        let is_chosen = entry.may_affect(learned) || random.chance(UNLIKELY);
         if !is_chosen {
             return None;
         }
@@ -97,13 +108,13 @@ impl Pool {
 
 impl Entry {
     /// Whether learning has found no sign that it has no effect.
-    fn may_affect(&self, jobs: &Jobs<'_>) -> bool {
-        if !jobs.may_affect(&self.kind) {
+    fn may_affect(&self, learned: Learned<'_>) -> bool {
+        if learned.pointless.contains(&self.kind) {
             return false;
         }
         if self.kind == "disk"
             && let Some(operation) = self.options["on"].as_str()
-            && let Some(points) = &jobs.state.points
+            && let Some(points) = learned.points
         {
             return ever_executes(points, operation);
         }
@@ -112,8 +123,7 @@ impl Entry {
 
     fn can_work(&self, writer: &Writer<'_>) -> bool {
         match self.kind.as_str() {
-            // Leases guarantee their time only under a small drift.
-            "clock" => !writer.subject.clients.iter().all(|client| client.holds_locks()),
+            "clock" => can_skew_clocks(writer),
             "partition" | "packets" | "connections" | "messages" => writer.layout.nodes.len() > 1,
             _ => self.effect != Effect::Erases || writer.voters() > 2,
         }
@@ -130,6 +140,14 @@ impl Entry {
     }
 }
 
+/// Whether the nodes support clock skew, and some client does. Leases guarantee their time only
+/// under a small drift.
+pub(in crate::search) fn can_skew_clocks(writer: &Writer<'_>) -> bool {
+    let jump = timed(writer.timing.t(1.0), json!({ "clock": { "node": "any", "jump": "+5s" } }));
+    !writer.subject.clients.iter().all(|client| client.holds_locks())
+        && writer.supports(&writer.scenario(Family::Random, String::new(), vec![jump]))
+}
+
 /// Adds what only the system file knows: each hook, each version, and the files to damage.
 fn completed(subject: &Subject, kind: &str, options: &Value) -> Vec<(Value, Setup)> {
     let with = |key: &str, value: &str| {
@@ -141,13 +159,9 @@ fn completed(subject: &Subject, kind: &str, options: &Value) -> Vec<(Value, Setu
         "hook" => subject.hooks().into_iter().map(|hook| with("name", hook)).collect(),
         "damage" => Vec::from_iter(subject.damage().map(|files| with("files", files))),
         "upgrade" => {
-            if !subject.options.contains_key(VERSION) {
-                return Vec::new();
-            }
-            let file = subject.file.iter();
             let to =
                 |next: &str| Setup::default().with(VERSION, Value::Null).with("system.next", next);
-            file.flat_map(|it| &it.search.upgrades).map(|it| (options.clone(), to(it))).collect()
+            subject.upgrades().map(|version| (options.clone(), to(version))).collect()
         }
         _ => vec![(options.clone(), Setup::default())],
     }

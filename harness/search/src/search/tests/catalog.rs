@@ -9,10 +9,9 @@ use serde_json::{Value, json};
 
 use super::{record, subject, timing};
 use crate::search::catalog::{Requests, scenarios};
-use crate::search::choice::Chooser;
 use crate::search::crash_points::CrashPoint;
-use crate::search::gaps;
 use crate::search::job::{Job, Jobs};
+use crate::search::order::Chooser;
 use crate::search::random::Pool;
 use crate::search::record::{Line, Outcome, Played, Purpose};
 use crate::search::scenario::{Family, Scenario};
@@ -20,6 +19,7 @@ use crate::search::smaller::smaller;
 use crate::search::state::State;
 use crate::search::subject::Subject;
 use crate::search::timing::Timing;
+use crate::search::{gaps, settings};
 
 fn catalog(subject: &Subject) -> Vec<Scenario> {
     let requests = if subject.file.is_some() { requests() } else { Requests::new() };
@@ -57,10 +57,6 @@ fn each_kind_of_request_loses_its_response_in_each_way_that_can_show_a_bug() {
     );
     let unreadable = all.iter().find(|it| it.name.contains("unreadable")).unwrap();
     assert_eq!(unreadable.steps[7]["all_of"][0]["responses"]["nth"], 8);
-    assert_eq!(
-        explore(&subject("etcd"), 1, |_| false)[0].purpose,
-        Purpose::Explore(Family::Commit)
-    );
 }
 
 pub(super) fn points() -> Vec<CrashPoint> {
@@ -79,7 +75,7 @@ pub(super) fn jobs<'a>(subject: &'a Subject, state: &'a State) -> Jobs<'a> {
     Jobs { subject, known, state, running, number, seed: number, time, clusters_max, left: 1_800.0 }
 }
 
-/// Chooses clusters, each of which takes a minute. `fails` says which ones do not start.
+/// Chooses clusters, each of which takes half a minute. `fails` says which ones do not start.
 pub(super) fn explore(
     subject: &Subject,
     clusters: usize,
@@ -97,18 +93,17 @@ pub(super) fn explore(
     let pool = Pool::of(subject);
     let next = |_| {
         let jobs = jobs(subject, &state);
-        let (setup, chosen) =
-            Chooser { jobs: &jobs, catalog: &catalog, pool: &pool }.choose().unwrap();
+        let chosen = Chooser { jobs: &jobs, catalog: &catalog, pool: &pool }.choose().unwrap();
+        let setup = settings::choose(&jobs, &chosen);
         let job = jobs.of_scenarios(Purpose::Explore(chosen[0].family), setup, chosen);
         let mut run = record(job.purpose, &job.workload, &[]);
         run.number = job.number;
         run.setup = job.setup.clone();
-        run.took = 60.0;
+        run.took = 30.0;
         let played = |it: &Scenario| Played {
             name: it.name.clone(),
             needs: it.needs.clone(),
             seconds: 6.0,
-            seeds: it.seeds.clone(),
             ..Played::default()
         };
         run.scenarios = job.scenarios.iter().map(played).collect();
@@ -119,6 +114,12 @@ pub(super) fn explore(
     (0..clusters).map(next).collect()
 }
 
+fn etcd_with_all_versions() -> Subject {
+    let mut subject = subject("etcd");
+    subject.uninstalled.clear();
+    subject
+}
+
 #[test]
 fn every_scenario_has_its_own_name_and_is_a_valid_workload() {
     for name in ["raft", "etcd", "consul", "galera", "postgres"] {
@@ -126,7 +127,7 @@ fn every_scenario_has_its_own_name_and_is_a_valid_workload() {
         let state = State { timing: timing(), ..State::default() };
         let mut by_setup = BTreeMap::<_, Vec<_>>::new();
         let mut names = BTreeSet::new();
-        for scenario in catalog(&subject).into_iter().filter(|it| it.family != Family::Swarm) {
+        for scenario in catalog(&subject) {
             assert!(names.insert(scenario.name.clone()), "{name}: {}", scenario.name);
             by_setup.entry(Vec::from_iter(scenario.setup.choices())).or_default().push(scenario);
         }
@@ -144,8 +145,7 @@ fn shrinking_keeps_every_scenario_valid() {
     let state = State { timing: timing(), ..State::default() };
     let mut rules = BTreeMap::new();
     let mut workload = Value::Null;
-    let is_usual = |it: &Scenario| ![Family::Swarm, Family::OtherSize].contains(&it.family);
-    for scenario in catalog(&subject).into_iter().filter(is_usual) {
+    for scenario in catalog(&subject) {
         let setup = scenario.setup.clone();
         workload =
             jobs(&subject, &state).of_scenarios(Purpose::Confirm, setup, vec![scenario]).workload;
@@ -159,8 +159,8 @@ fn shrinking_keeps_every_scenario_valid() {
 
 #[test]
 fn scenarios_are_not_repeated_before_their_family_is_played() {
-    let subject = subject("etcd");
-    let jobs = explore(&subject, 60, |_| false);
+    let subject = etcd_with_all_versions();
+    let jobs = explore(&subject, 90, |_| false);
     let played = || jobs.iter().flat_map(|job| &job.scenarios);
     let all = catalog(&subject);
     for family in BTreeSet::from_iter(all.iter().map(|it| it.family)) {
@@ -180,7 +180,7 @@ fn scenarios_are_not_repeated_before_their_family_is_played() {
 #[test]
 fn only_the_choice_that_fails_is_given_up() {
     let has = |job: &Job, wanted: &str| job.setup.choices().any(|choice| choice == wanted);
-    let jobs = explore(&subject("etcd"), 90, |job| has(job, "system.version=3.5.1"));
+    let jobs = explore(&etcd_with_all_versions(), 120, |job| has(job, "system.version=3.5.1"));
     assert_eq!(jobs.iter().filter(|job| has(job, "system.version=3.5.1")).count(), 2);
     assert!(jobs.iter().any(|job| has(job, "client=lease")));
 }
@@ -210,20 +210,52 @@ fn lock_clients_never_wait_for_writes() {
 }
 
 #[test]
-fn swarm_of_the_reference_node_covers_no_choice() {
-    let jobs = explore(&subject("raft"), 20, |_| false);
-    let swarm = jobs.iter().find(|job| job.purpose == Purpose::Explore(Family::Swarm)).unwrap();
-    assert_eq!(swarm.setup.choices().count(), 0);
+fn cheap_families_come_first_and_get_half_of_the_time() {
+    use Family::{CatchUp, CrashPoint, Disk, Hold, Hook, NewCluster, Random};
+    let cheap = [NewCluster, Disk, Hook, CatchUp, CrashPoint, Hold];
+    let jobs = explore(&subject("etcd"), 40, |_| false);
+    let families = Vec::from_iter(jobs.iter().map(|job| job.scenarios[0].family));
+    let of_cheap = Vec::from_iter(families.iter().copied().filter(|it| cheap.contains(it)));
+    assert_eq!((families[0], &of_cheap[..6]), (NewCluster, &cheap[..]));
+    assert_eq!((of_cheap.len(), families.iter().filter(|it| **it == Random).count()), (20, 10));
 }
 
 #[test]
-fn every_family_gets_a_cluster_before_any_gets_two() {
-    let subject = subject("etcd");
-    let families =
-        BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family).chain([Family::Random]));
-    let jobs = explore(&subject, families.len(), |_| false);
-    assert_eq!(BTreeSet::from_iter(jobs.iter().map(|job| job.scenarios[0].family)), families);
-    assert!(families.contains(&Family::Network) && families.contains(&Family::Clock));
+fn crash_points_begin_with_each_operation_once_and_with_the_rarest() {
+    let point = |phase, files, count, total| json!({ "phase": phase, "on": "rename", "files": files, "count": count, "total": total });
+    let points = json!([
+        point("load", "log", 50, 90),
+        point("catch-up", "snapshot", 1, 3),
+        point("recovery", "snapshot", 2, 3),
+    ]);
+    let points: Vec<CrashPoint> = serde_json::from_value(points).unwrap();
+    let mut all = scenarios(&subject("etcd"), &timing(), Some(&points), &Requests::new());
+    all.retain(|it| it.family == Family::CrashPoint);
+    all.sort_by_key(|it| it.rank);
+    let mut targets = Vec::from_iter(all.iter().map(|it| it.name.split_once(" of ").unwrap().1));
+    targets.dedup();
+    assert_eq!(targets[..2], ["snapshot during recovery", "log during load"]);
+}
+
+#[test]
+fn crash_point_ends_without_a_second_kill_if_digests_can_be_compared() {
+    let kills_other = |name| {
+        let all = catalog(&subject(name));
+        let name = "kill at the first fsync of *.wal during load";
+        all.iter().find(|it| it.name == name).unwrap().rule().to_string().contains("$other")
+    };
+    assert_eq!(["etcd", "raft"].map(kills_other), [false, true]);
+}
+
+#[test]
+fn node_is_away_before_its_operation_is_held_across_a_catch_up() {
+    let mut holds = catalog(&subject("etcd"));
+    holds.retain(|it| it.family == Family::Hold && it.name.ends_with("across a catch-up"));
+    assert_eq!(holds.len(), 4);
+    for hold in holds {
+        let rule = hold.rule().to_string();
+        assert!(rule.find("partition").unwrap() < rule.find("stall").unwrap(), "{}", hold.name);
+    }
 }
 
 #[test]
@@ -270,15 +302,6 @@ fn power_loss_is_given_up_only_after_its_clusters_have_failed() {
     assert!(jobs[30..].iter().any(|job| job.scenarios.iter().any(|it| it.needs.has("disk"))));
 }
 
-#[test]
-fn family_that_was_not_reached_gets_a_second_cluster_first() {
-    let subject = subject("raft");
-    let failing = Purpose::Explore(Family::NewCluster);
-    let families = BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family)).len();
-    let jobs = explore(&subject, families + 4, |job| job.purpose == failing);
-    assert_eq!(jobs.iter().filter(|job| job.purpose == failing).count(), 2);
-}
-
 /// Loads a system file whose one client is the user's program, on a built-in store.
 fn library(directory: &Path, client: &str) -> Subject {
     let path = directory.join("library.yaml");
@@ -314,7 +337,7 @@ fn client_that_has_not_run_yet_loses_the_responses_to_any_request() {
 fn search_of_a_library_spends_most_clusters_on_its_responses() {
     let directory = tempfile::tempdir().unwrap();
     let jobs = explore(&library(directory.path(), "register"), 10, |_| false);
-    let on_store = jobs.iter().filter(|job| !job.scenarios[0].family.loses_responses()).count();
+    let on_store = jobs.iter().filter(|job| job.scenarios[0].family != Family::Commit).count();
     assert!((1..5).contains(&on_store), "{on_store}");
     assert_eq!(jobs[0].purpose, Purpose::Explore(Family::Commit));
 }

@@ -72,8 +72,8 @@ fn easy_and_hard_loss() -> State {
 #[test]
 fn easy_data_loss_does_not_hide_a_hard_one() {
     let expected = [
-        format!("{LOST}; power_loss of all nodes; 3 of 3 runs; seen 2"),
-        format!("{LOST}; pause + power_loss; 3 of 3 runs; seen 1"),
+        format!("{LOST}; power_loss of all nodes; 1 of 1 runs; seen 2"),
+        format!("{LOST}; pause + power_loss; 1 of 1 runs; seen 1"),
     ];
     assert_eq!(findings(&easy_and_hard_loss()), expected);
 }
@@ -258,7 +258,7 @@ fn sighting_that_did_not_reproduce_does_not_absorb_the_next() {
         let is_lost = runs.replace(runs.get() + 1) == 0 || needs == "kill + pause";
         Vec::from_iter(is_lost.then_some(LOST))
     });
-    assert!(findings(&state).contains(&format!("{LOST}; kill + pause; 3 of 3 runs; seen 1")));
+    assert!(findings(&state).contains(&format!("{LOST}; kill + pause; 1 of 1 runs; seen 1")));
 }
 
 #[test]
@@ -298,7 +298,7 @@ fn fault_that_only_lets_time_pass_is_not_needed() {
         let run = record(Purpose::Confirm, &next, is_lost.then_some(LOST).as_slice());
         state.add(&Line::Run(Box::new(run)));
     }
-    assert_eq!(findings(&state), [format!("{LOST}; kill; 3 of 3 runs; seen 1")]);
+    assert_eq!(findings(&state), [format!("{LOST}; kill; 1 of 1 runs; seen 1")]);
 }
 
 #[test]
@@ -391,7 +391,7 @@ fn variants_are_one_finding_but_stale_reads_without_faults_hide_no_loss() {
         needs.contains("power_loss").then_some(DATA_LOSS).into_iter().chain([STALE_READ]).collect()
     });
     assert!(conclusion(&state).starts_with("2 findings "));
-    assert_eq!(findings(&state)[1], format!("{DATA_LOSS}; power_loss; 3 of 3 runs; seen 1"));
+    assert_eq!(findings(&state)[1], format!("{DATA_LOSS}; power_loss; 1 of 1 runs; seen 1"));
     assert_eq!(exit_code(&state, &format!("{STALE_READ}; needs: no fault")), ExitCode::Violation);
     assert_eq!(exit_code(&state, STALE_READ), ExitCode::Valid);
 }

@@ -2,15 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultline_base::random::stream;
 use serde_json::Value;
 
-use super::catalog::{explore, jobs, points};
+use super::catalog::{jobs, points};
 use super::{record, subject, timing};
-use crate::search::job::Jobs;
-use crate::search::random::{Pool, scenarios};
-use crate::search::record::{Line, Played, Purpose, Record};
+use crate::search::random::{Pool, combination};
+use crate::search::record::{Line, Purpose, Record};
 use crate::search::scenario::{Family, Scenario};
-use crate::search::situations::keep_new;
 use crate::search::smaller::smaller;
 use crate::search::state::State;
 use crate::search::subject::Subject;
@@ -29,8 +28,9 @@ fn learned(pointless: &[&str]) -> State {
 
 fn generated(subject: &Subject, state: &State) -> Vec<Scenario> {
     let pool = Pool::of(subject);
-    (0..150)
-        .flat_map(|seed| scenarios(&Jobs { seed, ..jobs(subject, state) }, &pool, 1, |_| true))
+    let jobs = jobs(subject, state);
+    (0..250)
+        .filter_map(|seed| combination(jobs.learned(), &pool, &mut stream(seed, "test")))
         .collect()
 }
 
@@ -112,25 +112,4 @@ fn node_may_restart_before_or_after_the_last_kill_when_all_faults_have_ended() {
         let kills = scenario.rule().to_string().matches(r#""kill""#).count();
         assert!(kills >= scenario.name.matches("kill ").count(), "{}", scenario.name);
     }
-}
-
-#[test]
-fn only_a_combination_that_reached_a_new_situation_is_varied() {
-    let mut state = learned(&[]);
-    let mut run = record(RANDOM, &Value::Null, &[]);
-    let played =
-        |seed| Played { seeds: vec![seed; 3], situations: [7].into(), ..Played::default() };
-    run.scenarios = vec![played(1), played(2)];
-    keep_new(&mut run.scenarios, &state.situations);
-    state.add(&Line::Run(Box::new(run)));
-    let all = generated(&subject("raft"), &state);
-    let [new, known] = [1, 2].map(|seed| all.iter().filter(|it| it.seeds.contains(&seed)).count());
-    assert!((30..90).contains(&new) && known == 0, "{new}, {known}");
-}
-
-#[test]
-fn combinations_get_about_half_of_the_time() {
-    let jobs = explore(&subject("raft"), 100, |_| false);
-    let random = jobs.iter().filter(|job| job.purpose == RANDOM).count();
-    assert!((45..65).contains(&random), "{random}");
 }

@@ -12,6 +12,7 @@ use super::catalog::{explore, jobs};
 use super::{subject, timing};
 use crate::runner::Variant;
 use crate::search::catalog::scenarios;
+use crate::search::gaps::gaps;
 use crate::search::job::Job;
 use crate::search::sightings::sightings;
 use crate::search::state::State;
@@ -51,6 +52,27 @@ fn faults_that_the_machine_lacks_and_values_that_the_user_sets_are_not_chosen() 
             [&json!("3.5.1"), &json!(5)]
         );
     }
+}
+
+#[test]
+fn version_whose_program_is_missing_is_omitted_and_named() {
+    let text = "name: one
+with: { program: sleep }
+versions: { here: { program: cat }, gone: { program: no-such-program } }
+node: { program: '{{ with.program }}' }
+ready: { tcp: { port: 80 } }
+search: { upgrades: [here, gone] }
+clients: { register: { redis: { port: 80 } } }
+";
+    let place = tempfile::tempdir().unwrap();
+    let file = place.path().join("system.yaml");
+    std::fs::write(&file, text).unwrap();
+    let subject = subject(file.to_str().unwrap());
+
+    let all = explore(&subject, 40, |_| false);
+    let uses = |version| all.iter().any(|job| job.workload["system"].to_string().contains(version));
+    assert_eq!([r#""here""#, r#""gone""#].map(uses), [true, false]);
+    assert!(gaps(&subject).iter().any(|gap| gap.starts_with("`gone` is omitted")));
 }
 
 #[test]

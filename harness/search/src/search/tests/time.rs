@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 use super::catalog::jobs;
 use super::{record, subject, timing, workload};
 use crate::search::catalog::scenarios;
-use crate::search::choice::Chooser;
 use crate::search::confirming::before_exploring;
 use crate::search::job::Jobs;
 use crate::search::needs::Needs;
+use crate::search::order::Chooser;
 use crate::search::random::Pool;
 use crate::search::record::{Line, Played, Purpose, Record};
 use crate::search::scenario::{Family, Writer};
@@ -16,7 +16,7 @@ use crate::search::stalls::Stall;
 use crate::search::state::State;
 use crate::search::timing::{MissedFailover, Timing};
 use crate::search::verdict::no_failover;
-use crate::search::{Archive, Summary};
+use crate::search::{Archive, Summary, settings};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
 
@@ -59,6 +59,7 @@ fn failover_after_a_partition_bounds_the_other_measurements() {
     let subject = subject("etcd");
     let mut state = State { timing: timing(), ..State::default() };
     state.timing.failover.remove("kill");
+    state.spent.entry(Purpose::Files).or_default().runs = 2;
     assert_eq!(jobs(&subject, &state).learning().unwrap().scenarios[0].steps[2]["within"], "10s");
 }
 
@@ -84,18 +85,71 @@ fn clients_send_more_where_followers_refuse() {
 }
 
 #[test]
-fn learning_runs_start_together() {
+fn files_are_observed_first_and_one_failover_decides_whether_others_are_measured() {
+    let subject = subject("etcd");
+    let learning = |after_kill: Option<Option<f64>>| {
+        let mut state = State { timing: timing(), ..State::default() };
+        state.timing.failover = after_kill.map(|it| ("kill".into(), it)).into_iter().collect();
+        let mut started = Vec::new();
+        while let Some(job) =
+            (Jobs { running: started.iter().collect(), ..jobs(&subject, &state) }).learning()
+        {
+            started.push(job);
+        }
+        Vec::from_iter(started.iter().map(|job| job.purpose.label())).join(" ")
+    };
+    assert_eq!(learning(None), "files failover");
+    assert_eq!(learning(Some(Some(1.0))), "files failover failover");
+    assert_eq!(learning(Some(None)), "files");
+}
+
+#[test]
+fn phases_that_a_stalled_run_did_not_reach_are_observed_by_another() {
     let subject = subject("etcd");
     let mut state = State { timing: timing(), ..State::default() };
-    state.timing.failover.clear();
-    let mut started = Vec::new();
-    while let Some(job) =
-        (Jobs { running: started.iter().collect(), ..jobs(&subject, &state) }).learning()
-    {
-        started.push(job);
+    let scenarios = vec![Played { name: "recovery".into(), seconds: 9.0, ..Played::default() }];
+    state.add(&line(Record { scenarios, ..record(Purpose::Files, &Value::Null, &[]) }));
+    let again = jobs(&subject, &state).learning().unwrap();
+    let phases = Vec::from_iter(again.scenarios.iter().map(|it| it.name.as_str()));
+    assert_eq!(phases, ["catch-up", "an election", "hook defragment"]);
+}
+
+#[test]
+fn client_programs_are_never_a_crowd() {
+    let subject = subject("etcd");
+    let timing = Timing { writes: Some(10.0), accepting: Some(0.3), ..timing() };
+    let most = |client: &str| {
+        let setup = subject.default_setup().with("client", client);
+        let count =
+            |seed| subject.load_of(&setup, &timing, seed, &Needs::default())["count"].take();
+        (0..30).filter_map(|seed| count(seed).as_u64()).max()
+    };
+    assert_eq!(["stream", "register"].map(most), [Some(6), Some(30)]);
+}
+
+#[test]
+fn scenario_and_setting_that_only_repeat_a_reproduced_finding_are_avoided() {
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
+    let partition = workload(&[&["partition"]]);
+    for (purpose, fingerprints) in [(EXPLORE, &["crash"][..]), (Purpose::Confirm, &["crash"])] {
+        state.add(&line(record(purpose, &partition, fingerprints)));
     }
-    let labels = Vec::from_iter(started.iter().map(|job| job.purpose.label()));
-    assert_eq!(labels, ["failover", "failover", "failover", "files", "effects"]);
+    for (pre_vote, fingerprints) in [(true, &["crash"][..]), (false, &[])] {
+        let setup = subject.default_setup().with("system.with.pre_vote", pre_vote);
+        state.add(&line(Record { setup, ..record(EXPLORE, &partition, fingerprints) }));
+    }
+
+    let mut all = scenarios(&subject, &timing(), None, &Default::default());
+    all.retain(|it| it.family == Family::CatchUp);
+    let catalog = Vec::from_iter(all.into_iter().zip(0..));
+    for seed in 0..5 {
+        let jobs = Jobs { seed, ..jobs(&subject, &state) };
+        let chooser = Chooser { jobs: &jobs, catalog: &catalog, pool: &Pool::of(&subject) };
+        let chosen = chooser.choose().unwrap();
+        assert!(chosen.iter().all(|it| it.family == Family::CatchUp && !it.needs.has("partition")));
+        assert_eq!(settings::choose(&jobs, &chosen).0["system.with.pre_vote"], false);
+    }
 }
 
 #[test]
@@ -104,13 +158,11 @@ fn failover_that_failed_after_only_one_fault_is_measured_again() {
     let mut state = State { timing: timing(), ..State::default() };
     let mut run = record(Purpose::Failover, &Value::Null, &[]);
     run.timing.failover = [("pause".into(), None)].into();
-    for next in [Purpose::Failover, Purpose::Files] {
+    state.spent.entry(Purpose::Files).or_default().runs = 2;
+    for next in [Some(Purpose::Failover), None] {
         state.add(&line(run.clone()));
         assert!(jobs(&subject, &state).knows_timing());
-        assert_eq!(
-            Jobs { left: 600.0, ..jobs(&subject, &state) }.learning().unwrap().purpose,
-            next
-        );
+        assert_eq!(jobs(&subject, &state).learning().map(|job| job.purpose), next);
     }
 }
 
@@ -176,13 +228,12 @@ fn cluster_with_long_final_checks_gets_more_scenarios() {
     let count = |final_checks: f64| {
         let mut state = State { timing: timing(), ..State::default() };
         let scenarios = vec![Played { seconds: 6.0, ..Played::default() }];
-        let run = record(Purpose::Explore(Family::Random), &Value::Null, &[]);
+        let run = record(Purpose::Explore(Family::Disk), &Value::Null, &[]);
         state.add(&line(Record { took: 6.0 + final_checks, scenarios, ..run }));
         let jobs = jobs(&subject, &state);
         Chooser { jobs: &jobs, catalog: &catalog, pool: &Pool::of(&subject) }
             .choose()
             .unwrap()
-            .1
             .len()
     };
     assert!(count(50.0) >= 2 * count(1.0));
@@ -194,10 +245,10 @@ fn scenarios_that_wait_for_a_failover_that_was_not_seen_are_postponed() {
     timing.failover.insert("partition".into(), None);
     let all = scenarios(&subject("etcd"), &timing, None, &Default::default());
     for family in [Family::Return, Family::CatchUp, Family::Rest] {
-        let weight = |start: &str| {
-            all.iter().find(|it| it.family == family && it.name.starts_with(start)).unwrap().weight
+        let rank = |start: &str| {
+            all.iter().find(|it| it.family == family && it.name.starts_with(start)).unwrap().rank
         };
-        assert!(weight("partition leader") < weight("partition follower"), "{family:?}");
-        assert!(weight("partition leader") < weight("kill leader"), "{family:?}");
+        assert!(rank("partition leader") > rank("partition follower"), "{family:?}");
+        assert!(rank("partition leader") > rank("kill leader"), "{family:?}");
     }
 }

@@ -14,9 +14,15 @@ type Graph = BTreeMap<String, BTreeSet<String>>;
 #[test]
 fn modules_of_a_crate_have_no_cycles() {
     for source in crates().iter().map(|path| path.join("src")) {
-        let cyclic = in_cycles(graph(&source));
+        let cyclic = in_cycles(graph(&source, "crate::"));
         assert!(cyclic.is_empty(), "{} has a cycle among {cyclic:?}", source.display());
     }
+}
+
+#[test]
+fn parts_of_the_search_have_no_cycles() {
+    let source = crate::workspace().join("harness/search/src/search");
+    assert_eq!(in_cycles(graph(&source, "crate::search::")), [""; 0]);
 }
 
 /// Everything else sees systems through the traits of `faultline_systems`.
@@ -43,7 +49,7 @@ fn cycle_through_different_files_of_two_modules_is_found() {
         let path = source.path().join(file);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
-        in_cycles(graph(source.path()))
+        in_cycles(graph(source.path(), "crate::"))
     };
     assert_eq!(cyclic_with("a/one.rs", "use crate::{b, c::Item};"), [""; 0]);
     assert_eq!(cyclic_with("b.rs", "// crate::a\nfn f() { crate::c::g() }"), [""; 0]);
@@ -212,8 +218,9 @@ fn paths(code: &str) -> Vec<PathBuf> {
     found
 }
 
-/// Reads the paths into other modules, outside of comments and tests.
-fn graph(source: &Path) -> Graph {
+/// Reads the paths into other modules, outside of comments and tests. `root` is the path of
+/// `source` in Rust.
+fn graph(source: &Path, root: &str) -> Graph {
     let mut graph = Graph::new();
     for file in files(source, &["rs"]) {
         let relative = file.strip_prefix(source).unwrap().with_extension("");
@@ -225,7 +232,7 @@ fn graph(source: &Path) -> Graph {
         let used = graph.entry(path[0].into()).or_default();
         if !path.iter().any(|name| TEST_MODULES.contains(name)) {
             let code = code(&std::fs::read_to_string(&file).unwrap());
-            for root in ["crate::".into(), "super::".repeat(path.len())] {
+            for root in [root.into(), "super::".repeat(path.len())] {
                 used.extend(code.split(&root).skip(1).flat_map(first_names));
             }
             used.remove(path[0]);

@@ -6,15 +6,14 @@ use faultline_spec::workload::duration_words;
 use faultline_systems::system_file::file::Snapshots;
 use serde_json::Value;
 
-use super::findings::Group;
-use super::random::Learned;
-use super::record::Purpose;
-use super::scenario::Scenario;
-use super::setup::{BASELINE, Setup};
-use super::stalls::{has_progress_limit, with_progress_limit};
+use super::scenarios::random::Learned;
+use super::scenarios::scenario::Scenario;
 use super::state::State;
+use super::state::findings::Group;
+use super::state::record::Purpose;
+use super::state::stalls::{has_progress_limit, with_progress_limit};
 use super::subject::Subject;
-use super::verdict::is_suspicion;
+use super::subject::setup::{BASELINE, Setup};
 use crate::campaign::Known;
 
 /// A run to start.
@@ -80,7 +79,7 @@ impl Jobs<'_> {
     pub(super) fn has_finding(&self) -> bool {
         let is_open = |it: &Group| !it.is_shrunk && it.is_mentioned(self.known);
         let mut groups = self.state.findings.groups().iter();
-        groups.any(|it| !is_suspicion(it) && !it.is_known(self.known) && !is_open(it))
+        groups.any(|it| !it.is_suspicion() && !it.is_known(self.known) && !is_open(it))
     }
 
     pub(super) fn learned(&self) -> Learned<'_> {

@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::crash_points;
 use super::job::{Job, Jobs};
-use super::record::Purpose;
-use super::scenario::{Family, Scenario, VICTIM, Writer, await_event, inject, name, wait};
-use super::setup::ROUTING;
+use super::scenarios::crash_points;
+use super::scenarios::scenario::{
+    Family, Scenario, VICTIM, Writer, await_event, inject, name, wait,
+};
+use super::state::record::Purpose;
+use super::subject::setup::ROUTING;
 
 /// How often a learning run is tried.
 const TRIES: u64 = 2;

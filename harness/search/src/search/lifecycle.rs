@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::archive::Archive;
 use super::phase::{FAILURES_MAX, Phase};
 use super::planner::SearchPlanner;
-use super::record::{Ending, FORMAT, Header, Line};
+use super::reporting::gaps;
+use super::reporting::verdict;
+use super::state::archive::Archive;
+use super::state::record::{Ending, FORMAT, Header, Line};
 use super::subject::Subject;
-use super::{gaps, verdict};
 use crate::campaign::{Known, Origin, Shard};
 use crate::runner::Runner;
 

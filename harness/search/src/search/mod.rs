@@ -1,55 +1,32 @@
 //! `faultline search`: finds bugs in a system that has no workload yet.
 //!
 //! `lifecycle` begins and ends a [`Search`], and the `planner` is its loop. The first `phase` is a
-//! baseline without faults. Then the planner writes ordinary workloads, for three kinds of runs:
+//! baseline without faults. Each later `job` is an ordinary workload for the [`Subject`]:
 //!
-//! 1. `learning` measures the `timing` of the [`Subject`], and finds its file operations.
-//! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
-//!    by their `novelty` or generates `random` ones, and `setup` makes a workload of them.
-//! 3. It repeats and shrinks each violation (`findings`), in the time that `confirming` allows, and
-//!    groups them by their `causes`.
+//! 1. `learning` finds the file operations of the system, and measures its `timing`.
+//! 2. `choosing` takes the next `scenarios` for a cluster, or repeats and shrinks a violation.
+//! 3. `observing` reduces the finished run to a record in the [`Archive`].
+//! 4. `reporting` groups the violations by their causes, and gives the verdict.
 //!
-//! `observe` reduces each run to a `record` in the [`Archive`]. The `state` is a fold over these
-//! records, so a search resumes and merges by reading them again.
+//! The `state` is a fold over the records, so a search resumes and merges by reading them again.
 
-mod archive;
-mod catalog;
-mod causes;
-mod clients;
-mod confirming;
-mod crash_points;
-mod data_loss;
-mod endings;
-mod findings;
-mod gaps;
+mod choosing;
 mod job;
 mod learning;
 mod lifecycle;
-mod load;
-mod log_lines;
 mod needs;
-mod observe;
-mod order;
+mod observing;
 mod phase;
 mod planner;
-mod random;
-mod record;
-mod scenario;
-mod settings;
-mod setup;
-mod sightings;
-mod smaller;
-mod stalls;
+mod reporting;
+mod scenarios;
 mod state;
-mod status;
 mod subject;
-mod summary;
 #[cfg(test)]
 mod tests;
 mod timing;
-mod verdict;
 
-pub use archive::{Archive, is_search};
 pub use lifecycle::Search;
+pub use reporting::summary::{Coverage, Finding, Note, ScenarioResult, Summary};
+pub use state::archive::{Archive, is_search};
 pub use subject::Subject;
-pub use summary::{Coverage, Finding, Note, ScenarioResult, Summary};

@@ -14,7 +14,7 @@ const NEW_CLUSTER: &str = "(new cluster)";
 
 /// Kinds of faults, and the conditions under which they are injected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct Needs(BTreeSet<Need>);
+pub(crate) struct Needs(BTreeSet<Need>);
 
 /// A kind of fault, or a condition. It is stored and sorted as its text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -10,18 +10,20 @@ use anyhow::Context;
 use faultline_base::output_file;
 use faultline_base::random::stream;
 
-use super::archive::Archive;
+use super::choosing::confirming;
+use super::choosing::order::{Chooser, Shuffled};
+use super::choosing::settings;
 use super::job::{Job, Jobs};
 use super::lifecycle::Search;
-use super::observe::observe;
-use super::order::{Chooser, Shuffled};
+use super::observing::observe;
 use super::phase::Phase;
-use super::random::Pool;
-use super::record::{Line, Outcome, Purpose};
-use super::scenario::Scenario;
-use super::setup::file_text;
-use super::status::{Status, StatusDisplay};
-use super::{catalog, confirming, settings};
+use super::reporting::status::{Status, StatusDisplay};
+use super::scenarios::catalog;
+use super::scenarios::random::Pool;
+use super::scenarios::scenario::Scenario;
+use super::state::archive::Archive;
+use super::state::record::{Line, Outcome, Purpose};
+use super::subject::setup::file_text;
 use crate::runner::{Planner, Run, RunPlan, Runner, Shortcuts};
 
 /// The seconds that a run takes after its last fault, at least.

@@ -20,7 +20,7 @@ const MOMENT_MAX: f64 = 3.0;
 /// The measurements of a system.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Timing {
+pub(crate) struct Timing {
     /// The seconds from the start of a run to its first operation.
     pub(super) start: f64,
     /// The successful operations per second, when clients send as fast as they may.
@@ -44,7 +44,7 @@ pub(super) struct Timing {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct MissedFailover {
+pub(crate) struct MissedFailover {
     /// The seconds for which no write succeeded.
     pub(super) waited: f64,
     /// The seconds until the `leader` probe named another node, if it did.

@@ -11,8 +11,9 @@ use serde_json::json;
 use super::{record, subject, workload};
 use crate::campaign::{Known, Origin, Shard};
 use crate::runner::{Owner, Variant};
-use crate::search::record::{Ending, FORMAT, Header, Line, Outcome, Purpose, UnknownCause};
-use crate::search::{Archive, Summary};
+use crate::search::Archive;
+use crate::search::Summary;
+use crate::search::state::record::{Ending, FORMAT, Header, Line, Outcome, Purpose, UnknownCause};
 
 fn header(shard: &str, revision: &str) -> Header {
     let system = "toy".into();

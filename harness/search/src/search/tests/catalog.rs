@@ -8,18 +8,19 @@ use faultline_spec::workload::{RequestKind, RequestPurpose};
 use serde_json::{Value, json};
 
 use super::{record, subject, timing};
-use crate::search::catalog::{Requests, scenarios};
-use crate::search::crash_points::CrashPoint;
+use crate::search::choosing::order::Chooser;
+use crate::search::choosing::settings;
 use crate::search::job::{Job, Jobs};
-use crate::search::order::Chooser;
-use crate::search::random::Pool;
-use crate::search::record::{Line, Outcome, Played, Purpose};
-use crate::search::scenario::{Family, Scenario};
-use crate::search::smaller::smaller;
+use crate::search::reporting::gaps;
+use crate::search::scenarios::catalog::{Requests, scenarios};
+use crate::search::scenarios::crash_points::CrashPoint;
+use crate::search::scenarios::random::Pool;
+use crate::search::scenarios::scenario::{Family, Scenario};
 use crate::search::state::State;
+use crate::search::state::record::{Line, Outcome, Played, Purpose};
+use crate::search::state::smaller::smaller;
 use crate::search::subject::Subject;
 use crate::search::timing::Timing;
-use crate::search::{gaps, settings};
 
 fn catalog(subject: &Subject) -> Vec<Scenario> {
     let requests = if subject.file.is_some() { requests() } else { Requests::new() };

@@ -3,7 +3,7 @@
 use checker::history::History;
 use serde_json::json;
 
-use crate::search::data_loss::first_loss;
+use crate::search::state::data_loss::first_loss;
 
 /// Each operation is a node, a name, a key and a value, and takes a second. A fault begins and ends
 /// after the second one.

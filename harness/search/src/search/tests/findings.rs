@@ -11,15 +11,18 @@ use serde_json::Value;
 
 use super::{record, workload};
 use crate::campaign::Known;
-use crate::search::causes::grouped;
-use crate::search::data_loss::{DATA_LOSS, STALE_READ};
-use crate::search::findings::Group;
 use crate::search::needs::Needs;
-use crate::search::record::{Line, Outcome, Played, Purpose, Record, Suspicion, UnknownCause};
-use crate::search::scenario::Family;
-use crate::search::stalls::Stall;
+use crate::search::observing::sightings::withheld;
+use crate::search::reporting::causes::grouped;
+use crate::search::reporting::verdict::{conclude, why_unknown};
+use crate::search::scenarios::scenario::Family;
 use crate::search::state::State;
-use crate::search::verdict::{conclude, why_unknown, withheld};
+use crate::search::state::data_loss::{DATA_LOSS, STALE_READ};
+use crate::search::state::findings::Group;
+use crate::search::state::record::{
+    Line, Outcome, Played, Purpose, Record, Suspicion, UnknownCause,
+};
+use crate::search::state::stalls::Stall;
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
 const LOST: &str = "linearizable: lost write";

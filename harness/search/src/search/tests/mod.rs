@@ -16,10 +16,10 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::needs::Needs;
-use super::record::{Outcome, Purpose, Record, Sighting};
-use super::setup::Setup;
-use super::stalls::Stall;
+use super::state::record::{Outcome, Purpose, Record, Sighting};
+use super::state::stalls::Stall;
 use super::subject::Subject;
+use super::subject::setup::Setup;
 use super::timing::Timing;
 use crate::runner::Variant;
 use crate::shrink::list;

@@ -7,13 +7,13 @@ use super::catalog::jobs;
 use super::findings::exit_code;
 use super::{record, subject, timing, workload};
 use crate::campaign::Known;
-use crate::search::catalog::scenarios;
-use crate::search::causes::grouped;
 use crate::search::needs::Needs;
-use crate::search::record::{Line, Purpose};
-use crate::search::scenario::Family;
-use crate::search::stalls::{Certainty, Observation, Stall};
+use crate::search::reporting::causes::grouped;
+use crate::search::scenarios::catalog::scenarios;
+use crate::search::scenarios::scenario::Family;
 use crate::search::state::State;
+use crate::search::state::record::{Line, Purpose};
+use crate::search::state::stalls::{Certainty, Observation, Stall};
 use crate::search::timing::Timing;
 
 /// Returns the history of a cluster whose last scenario kills a node.

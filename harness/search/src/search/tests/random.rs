@@ -7,11 +7,11 @@ use serde_json::Value;
 
 use super::catalog::{jobs, points};
 use super::{record, subject, timing};
-use crate::search::random::{Pool, combination};
-use crate::search::record::{Line, Purpose, Record};
-use crate::search::scenario::{Family, Scenario};
-use crate::search::smaller::smaller;
+use crate::search::scenarios::random::{Pool, combination};
+use crate::search::scenarios::scenario::{Family, Scenario};
 use crate::search::state::State;
+use crate::search::state::record::{Line, Purpose, Record};
+use crate::search::state::smaller::smaller;
 use crate::search::subject::Subject;
 
 const RANDOM: Purpose = Purpose::Explore(Family::Random);

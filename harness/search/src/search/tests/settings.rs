@@ -11,10 +11,10 @@ use serde_json::json;
 use super::catalog::{explore, jobs};
 use super::{subject, timing};
 use crate::runner::Variant;
-use crate::search::catalog::scenarios;
-use crate::search::gaps::gaps;
 use crate::search::job::Job;
-use crate::search::sightings::sightings;
+use crate::search::observing::sightings::sightings;
+use crate::search::reporting::gaps::gaps;
+use crate::search::scenarios::catalog::scenarios;
 use crate::search::state::State;
 use crate::search::subject::Subject;
 

@@ -10,12 +10,13 @@ use serde_json::Value;
 use super::catalog::{explore, points};
 use super::{record, subject, timing};
 use crate::runner::Variant;
-use crate::search::catalog::scenarios;
-use crate::search::gaps::{gaps, skipped};
-use crate::search::record::{Line, Played, Purpose, Record};
-use crate::search::scenario::Family;
+use crate::search::Archive;
+use crate::search::Summary;
+use crate::search::reporting::gaps::{gaps, skipped};
+use crate::search::scenarios::catalog::scenarios;
+use crate::search::scenarios::scenario::Family;
+use crate::search::state::record::{Line, Played, Purpose, Record};
 use crate::search::subject::Subject;
-use crate::search::{Archive, Summary};
 
 #[test]
 fn catch_ups_and_file_operations_have_small_limits_and_random_combinations_have_both() {

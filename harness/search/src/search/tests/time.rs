@@ -4,19 +4,21 @@ use serde_json::{Value, json};
 
 use super::catalog::jobs;
 use super::{record, subject, timing, workload};
-use crate::search::catalog::scenarios;
-use crate::search::confirming::before_exploring;
+use crate::search::Archive;
+use crate::search::Summary;
+use crate::search::choosing::confirming::before_exploring;
+use crate::search::choosing::order::Chooser;
+use crate::search::choosing::settings;
 use crate::search::job::Jobs;
 use crate::search::needs::Needs;
-use crate::search::order::Chooser;
-use crate::search::random::Pool;
-use crate::search::record::{Line, Played, Purpose, Record};
-use crate::search::scenario::{Family, Writer};
-use crate::search::stalls::Stall;
+use crate::search::reporting::verdict::no_failover;
+use crate::search::scenarios::catalog::scenarios;
+use crate::search::scenarios::random::Pool;
+use crate::search::scenarios::scenario::{Family, Writer};
 use crate::search::state::State;
+use crate::search::state::record::{Line, Played, Purpose, Record};
+use crate::search::state::stalls::Stall;
 use crate::search::timing::{MissedFailover, Timing};
-use crate::search::verdict::no_failover;
-use crate::search::{Archive, Summary, settings};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
 

@@ -1,0 +1,236 @@
+//! The order in which a search plays its scenarios.
+//!
+//! Half of the time goes to the cheap families, which have found most bugs. A quarter goes to the
+//! other families, and a quarter to random combinations. Within a [`Share`], the families take
+//! turns with one cluster each. Within a family, the scenarios follow their rank. None is repeated
+//! before the others of its share have been played.
+
+use std::collections::BTreeMap;
+
+use checker::sort::SharedSort;
+use faultline_base::random::stream;
+
+use crate::search::job::Jobs;
+use crate::search::scenarios::random::{Pool, combination};
+use crate::search::scenarios::scenario::{Family, Scenario};
+use crate::search::state::Spent;
+use crate::search::state::record::Purpose;
+
+/// The families that come first, in the order of their turns.
+const CHEAP: [Family; 6] = [
+    Family::NewCluster,
+    Family::Disk,
+    Family::Hook,
+    Family::CatchUp,
+    Family::CrashPoint,
+    Family::Hold,
+];
+/// The other families of the catalog.
+const OTHERS: [Family; 8] = [
+    Family::Return,
+    Family::Rest,
+    Family::Crash,
+    Family::Commit,
+    Family::Network,
+    Family::Message,
+    Family::Repair,
+    Family::Response,
+];
+/// The most scenarios of one cluster. More would fill the logs of its nodes.
+const SCENARIOS_MAX: usize = 20;
+/// The fraction of the remaining time that the scenarios of one cluster may fill.
+const TIME_LEFT_FRACTION: f64 = 0.7;
+/// The scenarios of a cluster take this fraction of the search, so that a short one has many turns.
+const LIFE_FRACTION: f64 = 1.0 / 12.0;
+/// They take at most so many seconds, because a violation is seen only when its run ends.
+const LIFE_SECONDS_MAX: f64 = 30.0;
+/// But they take at least so many times as long as the start and the final checks.
+const LIFE_OVERHEADS_MIN: f64 = 2.0;
+/// How many random combinations are generated for one cluster at most.
+const COMBINATIONS_MAX: usize = 100;
+/// The chance to play a combination that may only repeat a finding.
+const REPEAT_PROBABILITY: f64 = 0.2;
+
+/// A scenario of this shard, with its random place among those of equal rank.
+pub(crate) type Shuffled = (Scenario, u64);
+
+pub(crate) struct Chooser<'a> {
+    pub(crate) jobs: &'a Jobs<'a>,
+    pub(crate) catalog: &'a [Shuffled],
+    pub(crate) pool: &'a Pool,
+}
+
+/// Families that have a fixed part of the time together.
+struct Share {
+    /// In the order of their turns.
+    families: Vec<Family>,
+    /// How much time they get, relative to the other shares.
+    parts: f64,
+}
+
+impl Chooser<'_> {
+    /// Returns scenarios that share a cluster, if there is time for one.
+    pub(crate) fn choose(&self) -> Option<Vec<Scenario>> {
+        let open = self.open_scenarios();
+        let mut shares = self.shares();
+        shares.shared_sort_by(|a, b| self.time_used(a, &open).total_cmp(&self.time_used(b, &open)));
+
+        for mut share in shares {
+            share.families.retain(|family| self.seconds_each(*family) <= self.jobs.left);
+            share.families.shared_sort_by_key(|it| (self.rounds(*it, &open), self.clusters(*it)));
+            let mut turns = share.families.into_iter().map(|it| self.scenarios(it, &open));
+            if let Some(mut scenarios) = turns.find(|scenarios| !scenarios.is_empty()) {
+                scenarios.shared_sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
+                return Some(scenarios);
+            }
+        }
+        None
+    }
+
+    /// The search of a library begins with its lost commits. If the store is a built-in system,
+    /// they are all that is cheap, and get two thirds of the time.
+    fn shares(&self) -> [Share; 3] {
+        let subject = self.jobs.subject;
+        let setup = subject.default_setup();
+        let first = if subject.has_built_in_store {
+            Share { families: vec![Family::Commit], parts: 4.0 }
+        } else if subject.clients.iter().any(|client| subject.tests_library(&setup, client)) {
+            Share { families: [&[Family::Commit], &CHEAP[..]].concat(), parts: 2.0 }
+        } else {
+            Share { families: CHEAP.into(), parts: 2.0 }
+        };
+        let others = OTHERS.into_iter().chain(CHEAP).filter(|it| !first.families.contains(it));
+        let others = Share { families: others.collect(), parts: 1.0 };
+        [first, others, Share { families: vec![Family::Random], parts: 1.0 }]
+    }
+
+    /// Returns the time that a share will have had after one more cluster, relative to its parts.
+    /// They are halved once all of its scenarios have been played.
+    fn time_used(&self, share: &Share, open: &Open<'_>) -> f64 {
+        let mut seconds = self.life();
+        for family in &share.families {
+            seconds += self.jobs.state.spent(Purpose::Explore(*family)).seconds;
+            seconds += self.running(*family) as f64 * self.life();
+        }
+        let has_new_scenario = share.families.iter().any(|family| self.rounds(*family, open) == 0);
+        if has_new_scenario { seconds / share.parts } else { 2.0 * seconds / share.parts }
+    }
+
+    /// Returns the scenarios that can start now. Those that may only repeat a finding come last
+    /// among those that were tried as often.
+    fn open_scenarios(&self) -> Open<'_> {
+        let findings = &self.jobs.state.findings;
+        let mut all = Vec::from_iter(self.catalog.iter().filter(|(it, _)| self.is_available(it)));
+        all.shared_sort_by_key(|(it, place)| {
+            (self.tries(it), findings.is_triggered_by(&it.needs), it.rank, *place)
+        });
+
+        let mut open = Open::new();
+        for (scenario, _) in all {
+            open.entry(scenario.family).or_default().push(scenario);
+        }
+        open
+    }
+
+    /// Returns how often each open scenario of a family has been tried, at least.
+    fn rounds(&self, family: Family, open: &Open<'_>) -> u64 {
+        match open.get(&family) {
+            Some(scenarios) => self.tries(scenarios[0]),
+            None if family == Family::Random => 0,
+            None => u64::MAX,
+        }
+    }
+
+    /// Returns how many turns a family has had.
+    fn clusters(&self, family: Family) -> u64 {
+        self.jobs.state.spent(Purpose::Explore(family)).runs + self.running(family)
+    }
+
+    fn running(&self, family: Family) -> u64 {
+        let jobs = self.jobs.running.iter();
+        jobs.filter(|job| job.purpose == Purpose::Explore(family)).count() as u64
+    }
+
+    /// Returns the next scenarios of a family that can share a cluster, and fit into its life.
+    fn scenarios(&self, family: Family, open: &Open<'_>) -> Vec<Scenario> {
+        let each = self.seconds_each(family);
+        // A run that the end interrupts loses all its scenarios, so the last ones keep a margin.
+        let seconds = (self.life() + each / 2.0).min(TIME_LEFT_FRACTION * self.jobs.left);
+        let fitting = (seconds / each) as usize;
+        let count = if family.runs_alone() { 1 } else { fitting.clamp(1, SCENARIOS_MAX) };
+
+        if family == Family::Random {
+            return sharing_cluster(self.combinations(), count);
+        }
+        let round = self.rounds(family, open);
+        let of_round = open.get(&family).into_iter().flatten().filter(|it| self.tries(it) == round);
+        sharing_cluster(of_round.map(|scenario| (*scenario).clone()), count)
+    }
+
+    /// Generates combinations that can start now.
+    fn combinations(&self) -> impl Iterator<Item = Scenario> {
+        let mut random = stream(self.jobs.seed, "combinations");
+        let count = if self.jobs.knows_timing() { COMBINATIONS_MAX } else { 0 };
+        (0..count).filter_map(move |_| {
+            let scenario = combination(self.jobs.learned(), self.pool, &mut random)?;
+            let may_repeat = self.jobs.state.findings.is_triggered_by(&scenario.needs);
+            let is_wanted = !may_repeat || random.chance(REPEAT_PROBABILITY);
+            (is_wanted && self.is_available(&scenario)).then_some(scenario)
+        })
+    }
+
+    /// Returns the seconds that the scenarios of one cluster should take.
+    fn life(&self) -> f64 {
+        let state = self.jobs.state;
+        let wanted = (LIFE_FRACTION * self.jobs.time.as_secs_f64()).min(LIFE_SECONDS_MAX);
+        wanted.max(LIFE_OVERHEADS_MIN * state.overhead.unwrap_or_default().max(state.timing.start))
+    }
+
+    /// Whether a scenario can start now.
+    fn is_available(&self, scenario: &Scenario) -> bool {
+        let state = self.jobs.state;
+        let choices = Vec::from_iter(scenario.requirements().choices());
+        // If its cluster never serves, that must be due to its faults.
+        let has_safe_setup = !scenario.is_first || choices.iter().all(|it| state.works(it));
+        let can_be_timed = scenario.needs_no_timing() || self.jobs.knows_timing();
+        let is_given_up = choices.iter().any(|choice| state.has_given_up(choice));
+        has_safe_setup && can_be_timed && !is_given_up && !self.jobs.is_running(scenario)
+    }
+
+    fn tries(&self, scenario: &Scenario) -> u64 {
+        self.jobs.state.scenarios.get(&scenario.name).map_or(0, |plays| plays.tries)
+    }
+
+    /// Estimates how long a scenario of a family takes: at first as long as those of the others.
+    fn seconds_each(&self, family: Family) -> f64 {
+        let state = self.jobs.state;
+        let all = Vec::from_iter(state.spent.values().copied());
+        let of_all = mean_seconds(state.timing.scenario_seconds(), &all);
+        mean_seconds(of_all, &[state.spent(Purpose::Explore(family))])
+    }
+}
+
+/// The scenarios of each family that can start now, in the order in which they are played.
+type Open<'a> = BTreeMap<Family, Vec<&'a Scenario>>;
+
+/// Takes the first scenario, and then those that can share its cluster, up to `count` in all.
+fn sharing_cluster(candidates: impl Iterator<Item = Scenario>, count: usize) -> Vec<Scenario> {
+    let mut chosen = Vec::new();
+    for candidate in candidates {
+        if chosen.iter().all(|other| candidate.can_share_cluster(other)) {
+            chosen.push(candidate);
+        }
+        if chosen.len() == count {
+            break;
+        }
+    }
+    chosen
+}
+
+/// Returns the mean length of some scenarios. The guess counts as one more, so it matters less as
+/// measurements come in.
+fn mean_seconds(guess: f64, spent: &[Spent]) -> f64 {
+    let seconds: f64 = spent.iter().map(|it| it.scenario_seconds).sum();
+    let scenarios: u64 = spent.iter().map(|it| it.scenarios).sum();
+    (guess + seconds) / (1 + scenarios) as f64
+}

@@ -1,0 +1,190 @@
+//! Gives violations with one cause one title, and puts the worst first.
+//!
+//! A crash or an outage is grouped by its signature. Everything else is grouped by the mildest kind
+//! of fault that showed it.
+
+use checker::properties::{commands, invariants, node_logs, nodes_alive, state_digests};
+use checker::report::{check_of, is_outage, status_only, without_signature};
+use checker::sort::SharedSort;
+
+use crate::campaign::Known;
+use crate::search::needs::Harshness;
+use crate::search::state::data_loss::DATA_LOSS;
+use crate::search::state::findings::{Findings, Group};
+
+/// Returns the groups for a reader: first those that need no fault, and then those that lose data.
+pub(crate) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
+    let mut all = findings.groups().to_vec();
+    // The first of a cause gives it its title and its workload.
+    all.shared_sort_by_key(|it| {
+        // Only a title shows programs that a stale read is a loss of data.
+        let is_labelled = it.fingerprint == DATA_LOSS;
+        (has_fault(it), !is_labelled, !loses_data(it), !diverges(it), !it.is_reproduced())
+    });
+
+    // Merge repetitions and further symptoms into the first group of their cause.
+    let mut groups: Vec<Group> = Vec::new();
+    for group in all {
+        let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
+        let belongs_to = |first: &&mut Group| {
+            is_same_violation(first, &group)
+                || is_repetition(first, &group)
+                || comes_with(first, &group, findings)
+        };
+        match alike.find(belongs_to) {
+            Some(first) => absorb(first, group),
+            None => groups.push(group),
+        }
+    }
+
+    // The remaining groups stay separate, but those with one cause get the same title.
+    for place in 0..groups.len() {
+        let group = &groups[place];
+        let mut earlier = groups[..place].iter().filter(|it| are_alike(it, group, known));
+        if let Some(first) = earlier.find(|it| have_one_cause(it, group, findings.groups(), known))
+        {
+            groups[place].title = first.title.clone();
+        }
+    }
+    groups
+}
+
+/// Whether two groups count the same for the exit code. A new bug must not get a known one's title.
+fn are_alike(one: &Group, other: &Group, known: &Known) -> bool {
+    let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known), it.is_suspicion());
+    kind(one) == kind(other)
+}
+
+/// Whether two groups are one violation of one run. A repetition of many scenarios counts for the
+/// group that it repeats, and also begins one for the scenario in which the violation came.
+fn is_same_violation(first: &Group, other: &Group) -> bool {
+    let run = &first.example.directory;
+    first.fingerprint == other.fingerprint && run.is_some() && *run == other.example.directory
+}
+
+/// Whether two groups have one fingerprint, were never reproduced, and have faults that can lose
+/// data in the same ways. An outage that was kept is shown anyway, because its signature may be
+/// too general to distinguish two bugs.
+fn is_repetition(first: &Group, other: &Group) -> bool {
+    let is_established_outage = other.stall().is_some() && other.is_established();
+    let is_kept_outage = is_established_outage && other.example.directory.is_some();
+    if first.is_reproduced() || other.is_reproduced() || is_kept_outage {
+        return false;
+    }
+    has_fingerprint(first, &other.fingerprint)
+        && first.needs.losses() == other.needs.losses()
+        && first.observation == other.observation
+        && first.signature.text() == other.signature.text()
+}
+
+/// Whether a group is another symptom of the same faults. Bugs that need no fault show in any run,
+/// so sharing one says nothing about them.
+fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
+    let is_other_symptom = first.fingerprint != other.fingerprint && first.needs == other.needs;
+    let is_as_certain = first.is_reproduced() || !other.is_reproduced();
+    if !is_other_symptom || !is_as_certain {
+        return false;
+    }
+    if have_one_check(first, other) {
+        return true;
+    }
+
+    let run = &first.example.directory;
+    let has_same_example = run.is_some() && *run == other.example.directory;
+    let is_same_run = has_same_example
+        || findings.rate(&first.workload, &other.fingerprint, &other.signature).hits > 0;
+    let is_crash = signature(other).is_some();
+    has_fault(first) && is_same_run && !is_crash
+}
+
+/// Merges a group into another: as more occurrences of its fingerprint, or as a further symptom.
+fn absorb(first: &mut Group, other: Group) {
+    if has_fingerprint(first, &other.fingerprint) {
+        first.count += other.count;
+        let next = first.next.take().into_iter().chain(other.next);
+        first.next = next.min_by_key(|(stage, _)| *stage);
+    } else {
+        first.also.insert(other.fingerprint);
+    }
+}
+
+fn have_one_cause(one: &Group, other: &Group, all: &[Group], known: &Known) -> bool {
+    match (cause(one, all, known), cause(other, all, known)) {
+        (Cause::Outage, Cause::Outage) => {
+            one.fingerprint == other.fingerprint && one.signature.agrees_with(&other.signature)
+        }
+        (one, other) => one == other,
+    }
+}
+
+#[derive(PartialEq, Eq)]
+enum Cause<'a> {
+    Crash(&'a str),
+    /// Signatures of outages agree without being equal, so the caller compares them.
+    Outage,
+    Fault(Harshness),
+}
+
+fn cause<'a>(group: &'a Group, all: &'a [Group], known: &Known) -> Cause<'a> {
+    if group.stall().is_some() || is_outage(&group.fingerprint) {
+        return Cause::Outage;
+    }
+    let crash = all.iter().find(|crash| is_line_of(group, crash)).unwrap_or(group);
+    if let Some(signature) = signature(crash) {
+        return Cause::Crash(signature);
+    }
+    let alike = all.iter().filter(|it| are_alike(it, group, known));
+    let showing = alike.filter(|it| it.fingerprint == group.fingerprint);
+    Cause::Fault(showing.map(|it| it.needs.harshness()).fold(group.needs.harshness(), Ord::min))
+}
+
+/// Whether a group is a forbidden line in the run in which a node has crashed.
+fn is_line_of(line: &Group, crash: &Group) -> bool {
+    let run = &line.example.directory;
+    check_of(&line.fingerprint) == node_logs::NAME
+        && check_of(&crash.fingerprint) == nodes_alive::NAME
+        && run.is_some()
+        && *run == crash.example.directory
+}
+
+/// Whether two groups violate the same check. Each invariant and each assertion is a check of its
+/// own, and so is each kind of crash or stall.
+fn have_one_check(one: &Group, other: &Group) -> bool {
+    let check = check_of(&one.fingerprint);
+    let is_anomaly = |it: &Group| signature(it).is_none() && it.stall().is_none();
+    check == check_of(&other.fingerprint)
+        && ![invariants::NAME, commands::NAME].contains(&check)
+        && is_anomaly(one)
+        && is_anomaly(other)
+}
+
+/// Returns what a crash has in common with others of its cause, at a start or later. A crash that
+/// is also a line of a log has the signature of its exit. One bug may end a process in several
+/// ways, so the status counts only if there is nothing else.
+fn signature(group: &Group) -> Option<&str> {
+    let is_line = check_of(&group.fingerprint) == node_logs::NAME;
+    let fingerprint = match &group.alias {
+        Some(alias) if is_line => alias,
+        _ => &group.fingerprint,
+    };
+    let signature = fingerprint.strip_prefix(without_signature(fingerprint))?;
+    let message = status_only(fingerprint).and_then(|status| fingerprint.strip_prefix(status));
+    message.into_iter().chain([signature]).find(|it| !it.is_empty())
+}
+
+fn has_fingerprint(group: &Group, fingerprint: &str) -> bool {
+    group.fingerprint == fingerprint || group.also.contains(fingerprint)
+}
+
+/// Whether a group is a loss of data. Every check calls that "lost", and fingerprints never change.
+fn loses_data(group: &Group) -> bool {
+    group.fingerprint == DATA_LOSS || group.fingerprint.split(' ').any(|word| word == "lost")
+}
+
+fn diverges(group: &Group) -> bool {
+    check_of(&group.fingerprint) == state_digests::NAME
+}
+
+fn has_fault(group: &Group) -> bool {
+    group.needs.kinds().next().is_some()
+}

@@ -101,15 +101,13 @@ impl Degradation<'_> {
     /// Describes a kind of operation that a run without a baseline saw again only after the limit.
     /// The run waits longer on a slow host, and must not pass just because of that.
     fn describe_late_kind(&self, host: &Host) -> Option<String> {
-        let (_, throughput) = Throughput::of(self.history)?;
-        let heal = self.final_heal();
-        let may_have_waited =
-            matches!(throughput, Throughput::NoBaseline) && self.host.ever_slow().is_some();
+        let (stopped, Throughput::NoBaseline) = Throughput::of(self.history)? else { return None };
         // A test command may run for any time.
-        if !may_have_waited || Outline::of(self.history).is_some() {
+        if Outline::of(self.history).is_some() {
             return None;
         }
 
+        let heal = self.final_heal();
         let timeline = Timeline::of(self.history);
         let limit = self.limit + operator::delay(self.history, heal).unwrap_or_default();
         let limit = u64::try_from(limit.as_nanos()).unwrap_or(u64::MAX);
@@ -119,7 +117,9 @@ impl Degradation<'_> {
             let wait = requests.first_since(heal)?..requests.since(heal).time()?;
             let length = wait.end - wait.start;
             let exemption = timeline.exemption(host, Selection::Kind(kind), &wait, limit);
-            let is_late = length > limit && exemption.is_none();
+            let was_wait_extended =
+                self.host.exemption(heal, wait.end, u64::MAX).is_some() && wait.end <= stopped;
+            let is_late = length > limit && was_wait_extended && exemption.is_none();
             is_late.then(|| {
                 format!(
                     "degraded: no {} succeeded for {} after the heal",

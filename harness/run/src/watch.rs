@@ -1,18 +1,20 @@
-//! Checks a run while it goes on (`--fail-fast`). The recorder passes every event to the online
-//! checker, which has its own thread. Traces of nodes, and whatever else is not evaluated at every
-//! event, are checked several times a second.
+//! Checks a run while it goes on, for `--fail-fast` and for a search. The recorder passes every
+//! event to the online checker, which has its own thread. Traces of nodes, and whatever else is not
+//! evaluated at every event, are checked several times a second.
 //!
 //! The checker never delays the recorder. If the queue of events is full, the checker has fallen
-//! behind, gets no more events and says so. A violation stops the run, and the whole run directory
-//! is checked as for every run.
+//! behind, gets no more events and says so. The whole run directory is then checked as for every
+//! run.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use checker::history::Event;
+use checker::history::{Event, History, Process};
+use checker::nemesis::Note;
 use checker::online::{Checker, Followed};
-use checker::verdict::CheckReport;
+use checker::properties::{invariants, told_leaders};
+use checker::verdict::{CheckReport, Verdict};
 use faultline_base::console::err;
 use faultline_base::recorder::Feed;
 use faultline_base::sanitize;
@@ -29,26 +31,42 @@ pub(crate) struct Watch {
     thread: JoinHandle<Ended>,
 }
 
+/// What the first violation does.
+#[derive(Debug)]
+pub(crate) enum Reaction {
+    /// It is reported at once, and this token stops the run.
+    Stop(CancellationToken),
+    /// It only cancels this token. Invariants and the terms of leaders count too.
+    Signal(CancellationToken),
+}
+
+/// The lines of the nemesis so far, which have what the nodes have reported about themselves.
+#[derive(Default)]
+struct Reports {
+    lines: Vec<Event>,
+    /// Whether one of them may be a violation that has not been checked.
+    has_news: bool,
+}
+
 /// The result of the online checker.
 #[derive(Debug)]
 struct Ended {
-    /// The check that found the first violation.
-    report: Option<CheckReport>,
+    has_stopped_run: bool,
     followed: Followed,
     /// The error that ended the checker, if any.
     failed: Option<String>,
 }
 
 impl Watch {
-    /// Starts the checker. It reports the first violation at once, and cancels `stop`.
-    pub(crate) fn start(checker: Checker, stop: CancellationToken) -> (Self, Feed) {
+    /// Starts the checker.
+    pub(crate) fn start(checker: Checker, reaction: Reaction) -> (Self, Feed) {
         let (feed, events) = Feed::new(QUEUE_MAX);
-        let thread = std::thread::spawn(move || watch(checker, &events, &stop));
+        let thread = std::thread::spawn(move || watch(checker, &events, &reaction));
         (Self { thread }, feed)
     }
 
     /// Waits until all events are checked. Reports what could not be followed, and returns whether
-    /// there was a violation.
+    /// a violation has stopped the run.
     pub(crate) fn finish(self, feed: Feed) -> bool {
         let behind_at = feed.close();
         let ended = self.thread.join().expect("the online checker does not panic");
@@ -64,31 +82,62 @@ impl Watch {
         for (key, reason) in &ended.followed.left {
             err!("faultline: {} was not checked online: {reason}", sanitize::line(key));
         }
-        ended.report.is_some()
+        ended.has_stopped_run
     }
 }
 
-/// Runs the checker on its thread. Reports the first violation, and stops the run.
-fn watch(mut checker: Checker, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
-    let (report, failed) = match first_violation(&mut checker, events) {
+impl Reports {
+    fn add(&mut self, event: &Event) {
+        if event.process == Process::Nemesis {
+            self.has_news |= event.f == "leader" || Note::InvariantViolated.is(event);
+            self.lines.push(event.clone());
+        }
+    }
+
+    fn first_violation(&mut self) -> Option<CheckReport> {
+        if !std::mem::take(&mut self.has_news) {
+            return None;
+        }
+        let history = History::pair(self.lines.clone()).ok()?;
+        let of_invariants = invariants::check(&history).map(CheckReport::from);
+        let mut reports = of_invariants.into_iter().chain([told_leaders::check(&history)]);
+        reports.find(|report| report.verdict == Verdict::Invalid)
+    }
+}
+
+/// Runs the checker on its thread, until the first violation.
+fn watch(mut checker: Checker, events: &Receiver<Event>, reaction: &Reaction) -> Ended {
+    let reports = matches!(reaction, Reaction::Signal(_)).then(Reports::default);
+    let (report, failed) = match first_violation(&mut checker, reports, events) {
         Ok(report) => (report, None),
         Err(reason) => (None, Some(reason)),
     };
-    if let Some(report) = &report {
-        let what = report.violations.first().map_or(&report.detail, |first| &first.summary);
-        err!("faultline: {}: {}", report.name, sanitize::line(what));
-        err!(
-            "faultline: stopping at the first violation (--fail-fast): healing, then checking \
-             the history so far"
-        );
-        stop.cancel();
+    let mut has_stopped_run = false;
+    match (report, reaction) {
+        (Some(report), Reaction::Stop(stop)) => {
+            announce(&report);
+            stop.cancel();
+            has_stopped_run = true;
+        }
+        (Some(_), Reaction::Signal(signal)) => signal.cancel(),
+        (None, _) => {}
     }
-    Ended { report, followed: checker.followed(), failed }
+    Ended { has_stopped_run, followed: checker.followed(), failed }
+}
+
+fn announce(report: &CheckReport) {
+    let what = report.violations.first().map_or(&report.detail, |first| &first.summary);
+    err!("faultline: {}: {}", report.name, sanitize::line(what));
+    err!(
+        "faultline: stopping at the first violation (--fail-fast): healing, then checking the \
+         history so far"
+    );
 }
 
 /// Checks events until the first violation or the last event.
 fn first_violation(
     checker: &mut Checker,
+    mut reports: Option<Reports>,
     events: &Receiver<Event>,
 ) -> Result<Option<CheckReport>, String> {
     let mut last_check = Instant::now();
@@ -96,6 +145,7 @@ fn first_violation(
         let is_last = match events.recv_timeout(CHECK_INTERVAL.saturating_sub(last_check.elapsed()))
         {
             Ok(event) => {
+                reports.iter_mut().for_each(|reports| reports.add(&event));
                 let report = checker.push(&event).map_err(|malformed| malformed.reason)?;
                 if report.is_some() {
                     return Ok(report);
@@ -107,6 +157,7 @@ fn first_violation(
         };
         if is_last || last_check.elapsed() >= CHECK_INTERVAL {
             let report = checker.look().map_err(|error| error.to_string())?;
+            let report = report.or_else(|| reports.as_mut()?.first_violation());
             if report.is_some() || is_last {
                 return Ok(report);
             }
@@ -118,7 +169,7 @@ fn first_violation(
 #[cfg(test)]
 mod tests {
     use checker::analysis::AnalysisOptions;
-    use checker::history::{EventType, Process};
+    use checker::history::EventType;
     use checker::models::Model;
 
     use super::*;
@@ -140,11 +191,31 @@ mod tests {
     }
 
     #[test]
+    fn two_leaders_of_one_term_are_signalled_without_stopping_the_run() {
+        for (terms, is_violated) in [([1, 2], false), ([1, 1], true)] {
+            let signal = CancellationToken::new();
+            let checker = Checker::new(&[Model::Register], &AnalysisOptions::default());
+            let (watch, mut feed) = Watch::start(checker, Reaction::Signal(signal.clone()));
+            for (index, term) in (0..).zip(terms) {
+                feed.push(Event {
+                    process: Process::Nemesis,
+                    f: "leader".into(),
+                    value: serde_json::json!({ "term": term }),
+                    node: Some(format!("n{index}")),
+                    ..event(index, EventType::Info, 0)
+                });
+            }
+            assert!(!watch.finish(feed));
+            assert_eq!(signal.is_cancelled(), is_violated);
+        }
+    }
+
+    #[test]
     fn violation_stops_the_run_and_full_queue_ends_the_feed() {
         let stop = CancellationToken::new();
         let (watch, mut feed) = Watch::start(
             Checker::new(&[Model::Register], &AnalysisOptions::default()),
-            stop.clone(),
+            Reaction::Stop(stop.clone()),
         );
         feed.push(event(0, EventType::Invoke, 0));
         feed.push(event(1, EventType::Ok, 7));

@@ -55,6 +55,16 @@ fn kill_right_after_an_operation_comes_before_the_next_one() {
 }
 
 #[test]
+fn run_of_a_search_begins_no_rule_long_after_its_violation_and_still_reads_at_the_end() {
+    let Some(place) = store() else { return };
+    let later_rules = "  - { after: recovery, sequence: [{ for: 1s, pause: n1 }] }\n".repeat(100);
+    place.file("workload.yaml", &(after_restart("in-place", &[AT_WRITE]) + &later_rules));
+    check(&place, &["run", "workload.yaml", "--end-after-violation"], 1, &["FAIL  linearizable"]);
+    let history = place.history();
+    assert!(history.matches("rule-started").count() < 100 && history.contains("final-reads"));
+}
+
+#[test]
 fn event_that_does_not_come_within_its_time_proves_nothing() {
     let Some(place) = store() else { return };
     let never = AT_WRITE.replace("8s", "1s");

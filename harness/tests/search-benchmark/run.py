@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
-"""Searches the systems of the benchmark, and prints their findings and a table of known bugs."""
+"""Searches the systems of the benchmark, and prints when each known bug was first seen."""
 
 import argparse
 import json
 import re
+import statistics
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 
-BUILT_IN = ["nomad", "consul", "etcd", "raft"]
+BUILT_IN = ["nomad", "consul", "etcd"]
 # Lost data breaks most invariants, whether or not the protocol has a bug.
 INTACT = r".*; needs: (?!.*(power_loss|disk error|\(at ))"
 NODE_ID = r"nodes-alive.*new cluster"
@@ -34,40 +36,60 @@ BUGS = {
         "a failed write stops replication": r"^(state-digests|recovery).*disk error",
     },
     "consul": {"empty node-id": NODE_ID, "a hole in the log": r"log not found.*disk error"},
-    "etcd": {"3.5.1 applies entries twice": r"defragment.*version 3\.5\.1"},
+    "etcd": {
+        "3.5.1 applies entries twice": r"defragment.*version 3\.5\.1",
+        "#20221: a watch returns old events": "stream: nonmonotonic poll",
+    },
 }
 
 
+class Job(NamedTuple):
+    system: str
+    seed: str
+    binary: str
+
+
 def main() -> None:
+    options = parse_options()
+    options.out.mkdir(parents=True, exist_ok=True)
+    files = {file.parent.name: file for file in sorted(options.directory.glob("*/system.yaml"))}
+    if not files:
+        sys.exit(f"{options.directory} has no systems; run install.sh")
+    names = options.systems or [*files, *BUILT_IN]
+    binaries = [options.faultline, *([options.against] if options.against else [])]
+    seeds = options.seeds.split(",")
+    # The builds follow each other, so that they share the host if searches run in parallel.
+    jobs = [Job(name, seed, binary) for seed in seeds for name in names for binary in binaries]
+
+    with ThreadPoolExecutor(options.parallel) as pool:
+        searches = [pool.submit(run, job, files.get(job.system), options) for job in jobs]
+    results = {job: result for job, it in zip(jobs, searches, strict=True) if (result := it.result())}
+    if len(results) < len(jobs):
+        sys.exit("some searches failed")
+    print_table(results, names, seeds, binaries)
+
+
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path, help="the directory given to install.sh")
     parser.add_argument("systems", nargs="*", help=f"default: all in it, and {' '.join(BUILT_IN)}")
     parser.add_argument("--faultline", default="faultline", help="the binary")
+    parser.add_argument("--against", metavar="BINARY", help="another build, to compare with")
     parser.add_argument("--seeds", default="1")
     parser.add_argument("--time", default="10m")
+    parser.add_argument("--jobs", help="clusters of each search")
     parser.add_argument("--parallel", type=int, default=1, metavar="N", help="searches at once")
     parser.add_argument("--out", type=Path, required=True, help="searches in it are resumed")
-    options = parser.parse_intermixed_args()
-    files = {file.parent.name: file for file in sorted(options.directory.glob("*/system.yaml"))}
-    if not files:
-        parser.error(f"{options.directory} has no systems; run install.sh")
-    options.out.mkdir(parents=True, exist_ok=True)
-    names = options.systems or [*files, *BUILT_IN]
-    jobs = [(name, seed) for seed in options.seeds.split(",") for name in names]
+    return parser.parse_intermixed_args()
 
-    def run(job: tuple[str, str]) -> dict | None:
-        name, seed = job
-        command = [options.faultline, "search", files.get(name, name)]
-        command += [f"--time={options.time}", f"--seed={seed}"]
-        return search(command, options.out / f"{name}-seed{seed}")
 
-    with ThreadPoolExecutor(options.parallel) as pool:
-        results = dict(zip(jobs, pool.map(run, jobs), strict=True))
-    print("\n| system | scenarios | families | bug | seeds that found it |")
-    print("|---|---|---|---|---|")
-    for name in names:
-        print_rows(name, [result for job, result in results.items() if job[0] == name and result])
-    sys.exit(0 if all(results.values()) else 1)
+def run(job: Job, file: Path | None, options: argparse.Namespace) -> dict | None:
+    command = [job.binary, "search", file or job.system]
+    command += [f"--time={options.time}", f"--seed={job.seed}"]
+    if options.jobs:
+        command.append(f"--jobs={options.jobs}")
+    suffix = "" if job.binary == options.faultline else "-against"
+    return search(command, options.out / f"{job.system}-seed{job.seed}{suffix}")
 
 
 def search(command: list, out: Path) -> dict | None:
@@ -91,28 +113,29 @@ def symptoms(finding: dict) -> list[str]:
     return [f"{it}; needs: {finding['needs']}" for it in [finding["fingerprint"], *finding["also"]]]
 
 
-def print_rows(name: str, results: list[dict]) -> None:
-    if not results:
-        print(f"| {name} | | | no search ran | |")
-        return
-    reached = [sum(family["played"] > 0 for family in it["coverage"]) for it in results]
-    families = max(len(it["coverage"]) for it in results)
-    played = span([it["scenarios"] for it in results])
-    head = f"| {name} | {played} | {span(reached)} of {families} |"
-    bugs = BUGS.get(name.split("-")[0], {})
-    found = [set().union(*(matches(bugs, one) for one in it["findings"])) for it in results]
-    for bug in [*bugs, "other findings"]:
-        print(f"{head} {bug} | {sum(bug in it for it in found)} of {len(results)} |")
-        head = "| | | |"
+def print_table(
+    results: dict[Job, dict], names: list[str], seeds: list[str], binaries: list[str]
+) -> None:
+    """Prints the seconds until each bug was seen, by seed. A miss counts as the whole search."""
+    print(f"\n| system | bug | {' | '.join(binaries)} |\n|---|---|{'---|' * len(binaries)}")
+    times: dict[str, list[float]] = {binary: [] for binary in binaries}
+    for name in names:
+        for bug, pattern in BUGS.get(name.split("-")[0], {}).items():
+            cells = []
+            for binary in binaries:
+                searches = [results[Job(name, seed, binary)] for seed in seeds]
+                firsts = [first_seen(pattern, result) for result in searches]
+                times[binary] += [it or one["seconds"] for it, one in zip(firsts, searches, strict=True)]
+                cells.append(", ".join(f"{it:.0f} s" if it else "missed" for it in firsts))
+            print(f"| {name} | {bug} | {' | '.join(cells)} |")
+    if all(times.values()):
+        means = [f"{statistics.geometric_mean(times[binary]):.0f} s" for binary in binaries]
+        print(f"| geometric mean | | {' | '.join(means)} |")
 
 
-def matches(bugs: dict[str, str], finding: dict) -> set[str]:
-    text = "\n".join(symptoms(finding))
-    return {bug for bug in bugs if re.search(bugs[bug], text, re.MULTILINE)} or {"other findings"}
-
-
-def span(values: list[int]) -> str:
-    return " to ".join(map(str, sorted({min(values), max(values)})))
+def first_seen(pattern: str, result: dict) -> float | None:
+    showing = [it for it in result["findings"] if any(re.search(pattern, s) for s in symptoms(it))]
+    return min((finding["first_seconds"] for finding in showing), default=None)
 
 
 if __name__ == "__main__":

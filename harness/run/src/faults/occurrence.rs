@@ -117,11 +117,15 @@ impl OccurrenceTask {
     ) -> bool {
         self.rule = occurrence.rule;
         let began = Instant::now();
-        let recovery =
-            async { if occurrence.after_start { Ok(()) } else { self.recovery(wait).await } };
-        let Some(recovery) = wait.is_pointless.run_until_cancelled(recovery).await else {
-            return false;
+        let recovery = if occurrence.after_start {
+            Some(Ok(()))
+        } else if self.events.recorder.first_fault().is_none() {
+            // A system that fails without any fault still gets its first one.
+            Some(self.recovery(wait).await)
+        } else {
+            wait.has_violation.run_until_cancelled(self.recovery(wait)).await
         };
+        let Some(recovery) = recovery else { return false };
         if let Err(line) = recovery {
             self.record(Note::NoRecovery, line.waited_ns(began.elapsed()));
             return false;

@@ -94,8 +94,8 @@ pub(crate) struct RecoveryWait {
     /// Whether every node must pass its probe, and no earlier rule may have stalled.
     pub(crate) is_strict: bool,
     pub(crate) full: Option<FullRecovery>,
-    /// Is cancelled when no further rule is to begin.
-    pub(crate) is_pointless: CancellationToken,
+    /// Is cancelled at a violation after which no further rule is to begin.
+    pub(crate) has_violation: CancellationToken,
 }
 
 /// The tasks that follow the schedule. They end when dropped.

@@ -26,13 +26,13 @@ impl TestBed {
             None
         };
         let is_strict = workload.expect.stall_limit.is_some();
-        let is_pointless = self.has_violation.clone();
-        RecoveryWait { limit: recovery_wait(workload), is_strict, full, is_pointless }
+        let has_violation = self.has_violation.clone();
+        RecoveryWait { limit: recovery_wait(workload), is_strict, full, has_violation }
     }
 
-    /// Ends the faults soon after a node has crashed and stays down, until the task is dropped. No
-    /// full recovery can follow, so the current rule would only use up its limits.
-    pub(super) fn end_after_crash(
+    /// Ends the faults soon after the run has failed for certain, until the task is dropped. A full
+    /// recovery may never follow, so the current rule would only use up its limits.
+    pub(super) fn end_after_failure(
         &self,
         workload: &Workload,
         faults_end: &CancellationToken,
@@ -43,9 +43,10 @@ impl TestBed {
         }
 
         let crashed = self.injector.has_lost_node.clone();
+        let has_violation = self.has_violation.clone();
         let faults_end = faults_end.clone();
         Some(AbortOnDropHandle::new(tokio::spawn(async move {
-            crashed.cancelled().await;
+            has_violation.run_until_cancelled(crashed.cancelled()).await;
             tokio::time::sleep(RECOVERY_LIMIT).await;
             faults_end.cancel();
         })))

@@ -18,15 +18,17 @@ use super::description::{check_plan, demands};
 use super::limits::slow_host_limit;
 use super::monitors::Monitors;
 use super::{Options, Run};
-use crate::watch::Watch;
+use crate::watch::{Reaction, Watch};
 
 /// How much of the history of a simulation is written at once. Nobody follows it.
 const SIMULATED_BUFFER: usize = 1 << 16;
 
 /// The history of a run while it is written.
 pub(super) struct OpenHistory {
-    /// Checks the history as it grows, for `--fail-fast`.
+    /// Checks the history as it grows, for `--fail-fast` or for a search.
     watch: Option<Watch>,
+    /// Is cancelled at the first certain violation of a run that then begins no further rule.
+    pub(super) has_violation: CancellationToken,
     /// Ends the run early. A violation does so like an interruption: the faults are healed, and the
     /// history so far is checked.
     pub(super) stop: CancellationToken,
@@ -50,8 +52,16 @@ impl OpenHistory {
 
         let stop = interrupt.child_token();
         recorder.stops(stop.clone());
-        let watch = watch(run, &recorder, &stop)?;
-        Ok((Self { watch, stop, noise, recorder }, schedule))
+        let has_violation = CancellationToken::new();
+        let reaction = if run.options.fail_fast {
+            Some(Reaction::Stop(stop.clone()))
+        } else if run.options.ends_after_violation {
+            Some(Reaction::Signal(has_violation.clone()))
+        } else {
+            None
+        };
+        let watch = reaction.map(|it| watch(run, &recorder, it)).transpose()?;
+        Ok((Self { watch, has_violation, stop, noise, recorder }, schedule))
     }
 
     /// Returns the value of the last line, for a shutdown that begins now.
@@ -136,17 +146,9 @@ fn schedule(workload: &Workload, seed: u64, recorder: &Recorder) -> Schedule {
     schedule
 }
 
-/// Starts the online checker if the first violation is to end the run.
-fn watch(
-    run: &Run<'_>,
-    recorder: &Recorder,
-    stop: &CancellationToken,
-) -> anyhow::Result<Option<Watch>> {
+/// Starts the online checker.
+fn watch(run: &Run<'_>, recorder: &Recorder, reaction: Reaction) -> anyhow::Result<Watch> {
     let Run { workload, options, directory, .. } = *run;
-    if !options.fail_fast {
-        return Ok(None);
-    }
-
     let object = workload.workload.custom.as_ref().map(ObjectFile::for_checker);
     let check_options =
         AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
@@ -154,7 +156,7 @@ fn watch(
     let demands = demands(workload);
     let checker = Checker::with_demands(&plan, &demands, &directory.traces(), &check_options);
 
-    let (watch, feed) = Watch::start(checker.map_err(anyhow::Error::msg)?, stop.clone());
+    let (watch, feed) = Watch::start(checker.map_err(anyhow::Error::msg)?, reaction);
     recorder.feed(feed);
-    Ok(Some(watch))
+    Ok(watch)
 }

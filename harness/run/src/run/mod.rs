@@ -22,7 +22,6 @@ mod digest_samples;
 mod digests;
 mod directory;
 mod doctor;
-mod early_end;
 mod history;
 mod hold;
 mod inputs;
@@ -34,7 +33,6 @@ mod options;
 mod oracle;
 mod phases;
 mod prepared;
-mod preview;
 mod progress;
 mod readiness;
 mod requests;
@@ -57,7 +55,6 @@ use tokio_util::sync::CancellationToken;
 pub use self::check::check_run;
 use self::directory::{clean_up, record_run};
 pub use self::doctor::{Checkup, Diagnosis};
-use self::early_end::EarlyEnd;
 use self::history::{OpenHistory, record_omissions};
 pub use self::hold::Held;
 use self::monitors::Monitors;
@@ -149,6 +146,7 @@ impl Run<'_> {
         let mut bed = TestBed::start(self, &schedule, &history.recorder, &history.stop)
             .await
             .map_err(|error| with_unsupported(error, &history.recorder))?;
+        bed.has_violation = history.has_violation.clone();
         let mut monitors = Monitors::start(self, &bed, &history.stop);
 
         // An error waits until the nodes have stopped.
@@ -192,9 +190,7 @@ impl Run<'_> {
         }
 
         // Drive. The clients go on afterwards, because their requests show the recovery.
-        let faults_end = stop.child_token();
-        let _early_end = EarlyEnd::watch(self, bed, &faults_end, stop);
-        let driving = bed.drive(workload, seed, schedule.clone(), options, &faults_end).await;
+        let driving = bed.drive(workload, seed, schedule.clone(), options, stop).await;
 
         // Heal, even if the run was stopped: the end of a fault records what it did.
         bed.injector.heal_all().await;

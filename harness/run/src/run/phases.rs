@@ -152,7 +152,7 @@ impl TestBed {
 
         let end = Instant::now() + workload.duration;
         let recovery = self.wait_between_rules(workload);
-        let _crash_watch = self.end_after_crash(workload, &faults_end);
+        let _failure_watch = self.end_after_failure(workload, &faults_end);
         let catch_up = self.start_catch_up(workload, &schedule, interrupt);
         let _digest_samples = self.sample_digests(workload);
 

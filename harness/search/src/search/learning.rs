@@ -27,10 +27,15 @@ impl Jobs<'_> {
     /// Returns the next learning run.
     pub(super) fn learning(&self) -> Option<Job> {
         // Crash points are most of the catalog, and take longest to find.
-        self.files().or_else(|| self.failover())
+        if self.state.spent(Purpose::Files).runs == 0 || !self.awaits_first_failover() {
+            self.files().or_else(|| self.failover())
+        } else {
+            self.failover()
+        }
     }
 
     /// Whether learning comes before exploring: while it has had at most half as much time.
+    /// Most scenarios wait for the first failover, so that follows the first of the others.
     pub(super) fn is_turn_to_learn(&self) -> bool {
         let ended = self.state.spent.iter().map(|(purpose, spent)| (*purpose, spent.seconds));
         let running = self.running.iter().map(|job| (job.purpose, self.estimate(&job.scenarios)));
@@ -43,7 +48,11 @@ impl Jobs<'_> {
                 Purpose::Baseline | Purpose::Confirm => {}
             }
         }
-        2.0 * learning <= exploring
+        2.0 * learning <= exploring || exploring > 0.0 && self.awaits_first_failover()
+    }
+
+    fn awaits_first_failover(&self) -> bool {
+        self.state.spent(Purpose::Failover).runs == 0 && self.failover().is_some()
     }
 
     /// Whether there is something to learn, and as much time again to use it.

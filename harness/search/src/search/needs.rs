@@ -94,6 +94,10 @@ impl Needs {
         Self(needs)
     }
 
+    pub(super) fn has_fault(&self) -> bool {
+        self.kinds().next().is_some()
+    }
+
     pub(super) fn has(&self, kind: &str) -> bool {
         self.kinds().any(|own| own == kind)
     }

@@ -87,21 +87,26 @@ impl Chooser<'_> {
         None
     }
 
-    /// The search of a library begins with its lost commits. If the store is a built-in system,
-    /// they are all that is cheap, and get two thirds of the time.
-    fn shares(&self) -> [Share; 3] {
+    /// The search of a library begins with its lost commits, which have a share of their own. If
+    /// its store is a built-in system, no other scenario is cheap.
+    fn shares(&self) -> Vec<Share> {
         let subject = self.jobs.subject;
         let setup = subject.default_setup();
-        let first = if subject.has_built_in_store {
-            Share { families: vec![Family::Commit], parts: 4.0 }
+        let commits = |parts| Share { families: vec![Family::Commit], parts };
+        let cheap = Share { families: CHEAP.into(), parts: 2.0 };
+        let mut shares = if subject.has_built_in_store {
+            vec![commits(4.0)]
         } else if subject.clients.iter().any(|client| subject.tests_library(&setup, client)) {
-            Share { families: [&[Family::Commit], &CHEAP[..]].concat(), parts: 2.0 }
+            vec![commits(2.0), cheap]
         } else {
-            Share { families: CHEAP.into(), parts: 2.0 }
+            vec![cheap]
         };
-        let others = OTHERS.into_iter().chain(CHEAP).filter(|it| !first.families.contains(it));
-        let others = Share { families: others.collect(), parts: 1.0 };
-        [first, others, Share { families: vec![Family::Random], parts: 1.0 }]
+
+        let mut others = [&OTHERS[..], &CHEAP].concat();
+        others.retain(|family| shares.iter().all(|share| !share.families.contains(family)));
+        shares.push(Share { families: others, parts: 1.0 });
+        shares.push(Share { families: vec![Family::Random], parts: 1.0 });
+        shares
     }
 
     /// Returns the time that a share will have had after one more cluster, relative to its parts.

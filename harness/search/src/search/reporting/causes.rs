@@ -19,7 +19,7 @@ pub(crate) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     all.shared_sort_by_key(|it| {
         // Only a title shows programs that a stale read is a loss of data.
         let is_labelled = it.fingerprint == DATA_LOSS;
-        (has_fault(it), !is_labelled, !loses_data(it), !diverges(it), !it.is_reproduced())
+        (it.needs.has_fault(), !is_labelled, !loses_data(it), !diverges(it), !it.is_reproduced())
     });
 
     // Merge repetitions and further symptoms into the first group of their cause.
@@ -94,7 +94,7 @@ fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
     let is_same_run = has_same_example
         || findings.rate(&first.workload, &other.fingerprint, &other.signature).hits > 0;
     let is_crash = signature(other).is_some();
-    has_fault(first) && is_same_run && !is_crash
+    first.needs.has_fault() && is_same_run && !is_crash
 }
 
 /// Merges a group into another: as more occurrences of its fingerprint, or as a further symptom.
@@ -183,8 +183,4 @@ fn loses_data(group: &Group) -> bool {
 
 fn diverges(group: &Group) -> bool {
     check_of(&group.fingerprint) == state_digests::NAME
-}
-
-fn has_fault(group: &Group) -> bool {
-    group.needs.kinds().next().is_some()
 }

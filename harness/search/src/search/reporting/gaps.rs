@@ -115,9 +115,11 @@ pub(crate) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
         all.push(format!("the check for outages while the leader is away: {seen}"));
     }
     let is_unmeasured = |it: &&str| subject.allows(it) && !state.timing.failover.contains_key(*it);
-    if writer.voters() > 1 && !state.timing.has_no_failover() {
+    if writer.voters() > 1 {
+        let why =
+            if state.timing.has_no_failover() { "no failover was seen" } else { "raise --time" };
         for fault in ABSENCES.into_iter().filter(is_unmeasured) {
-            all.push(format!("the check for outages after a {fault} of the leader: raise --time"));
+            all.push(format!("the check for outages after a {fault} of the leader: {why}"));
         }
     }
     let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);

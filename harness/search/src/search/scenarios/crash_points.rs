@@ -40,9 +40,9 @@ pub(crate) struct CrashPoint {
     /// The pattern of the files, such as `*.wal`.
     pub(crate) files: String,
     /// How often one node executed it in this phase.
-    count: u64,
+    pub(crate) count: u64,
     /// How often all nodes did in all phases.
-    total: u64,
+    pub(crate) total: u64,
 }
 
 /// A point, with the steps that enter its phase.
@@ -130,7 +130,8 @@ pub(crate) fn tour(writer: &Writer<'_>, observed: &BTreeSet<String>) -> Vec<Scen
         let is_first = observed.is_empty() && tour.is_empty();
         let load = if is_first { wait(2 * OBSERVATION_TIME) } else { vec![] };
         let stay = [writer.ready(), wait(OBSERVATION_TIME.max(writer.timing.t(1.0)))].concat();
-        let steps = vec![load, name("victim", &writer.follower()), steps, stay];
+        let election = if phase == ELECTION { writer.election() } else { vec![] };
+        let steps = vec![load, name("victim", &writer.follower()), steps, election, stay];
         tour.push(writer.scenario(Family::CrashPoint, phase, steps));
     }
 

@@ -131,7 +131,7 @@ impl Scenario {
     pub(crate) fn needs_no_timing(&self) -> bool {
         let requires_writes = |step: &Value| step["on"]["served"]["without"].is_string();
         match self.family {
-            Family::NewCluster | Family::Commit | Family::CrashPoint | Family::Hold => true,
+            Family::NewCluster | Family::Commit => true,
             Family::Crash | Family::Rest | Family::Disk | Family::Hook => {
                 !self.steps.iter().any(requires_writes)
             }
@@ -340,6 +340,13 @@ impl<'a> Writer<'a> {
         let mut step = wait(limit);
         step[0]["until"] = served;
         [step, self.wait(0.3)].concat()
+    }
+
+    /// Waits until a node is elected, if that happens at all.
+    pub(crate) fn election(&self) -> Vec<Value> {
+        let mut step = wait(self.timing.failover_limit());
+        step[0]["until"] = json!({ "leader": "elected" });
+        step
     }
 
     /// Waits until the cluster has acknowledged some writes.

@@ -248,7 +248,7 @@ impl Findings {
     /// Whether some faults include those with which a group was reproduced.
     pub(crate) fn is_triggered_by(&self, needs: &Needs) -> bool {
         let mut reproduced = self.groups().iter().filter(|group| group.is_reproduced());
-        reproduced.any(|group| group.needs.kinds().next().is_some() && group.needs.is_subset(needs))
+        reproduced.any(|group| group.needs.has_fault() && group.needs.is_subset(needs))
     }
 
     fn is_explained(&self, sighting: &Sighting) -> bool {

@@ -397,12 +397,15 @@ impl State {
         let points = self.points.get_or_insert_default();
         for new in &record.points {
             if !points.iter().any(|known| known.phase == new.phase && known.is_like(new)) {
-                points.push(new.clone());
+                // A later run sees fewer phases, so a frequent operation may look rare in it.
+                let totals = points.iter().filter(|known| known.is_like(new)).map(|it| it.total);
+                let total = totals.fold(new.total, u64::max);
+                points.push(CrashPoint { total, ..new.clone() });
             }
         }
         let begun = record.scenarios.iter().filter(|phase| phase.seconds > 0.0);
         self.observed_phases.extend(begun.map(|phase| phase.name.clone()));
-        self.copies = record.copies;
+        self.copies = self.copies.or(record.copies);
     }
 
     fn add_played(&mut self, record: &Record, rule: usize) {

@@ -184,9 +184,12 @@ impl Subject {
         self.file.as_ref().is_none_or(SystemFile::reports_leader)
     }
 
-    /// Whether a run compares the states of the nodes after each scenario.
+    /// Whether a run compares the states of the nodes after each scenario. It cannot with clients
+    /// that never pause, or that hold locks.
     pub(super) fn has_digests(&self) -> bool {
         self.file.as_ref().is_some_and(SystemFile::has_digest_probe)
+            && self.clients.iter().all(|client| client.name != "commands")
+            && !self.clients.iter().all(Client::holds_locks)
     }
 
     /// Whether a value of an option is no version whose program is missing.

@@ -169,6 +169,19 @@ fn failover_that_failed_after_only_one_fault_is_measured_again() {
 }
 
 #[test]
+fn first_failover_is_measured_after_the_first_scenario_however_long_the_files_took() {
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
+    state.timing.failover.clear();
+    let turns = [(Purpose::Files, 60.0), (EXPLORE, 5.0)].map(|(purpose, took)| {
+        state.add(&line(Record { took, ..record(purpose, &Value::Null, &[]) }));
+        jobs(&subject, &state).is_turn_to_learn()
+    });
+    assert_eq!(turns, [false, true]);
+    assert_eq!(jobs(&subject, &state).learning().unwrap().purpose, Purpose::Failover);
+}
+
+#[test]
 fn learning_gets_a_third_of_the_time() {
     let subject = subject("etcd");
     let mut state = State { timing: timing(), ..State::default() };

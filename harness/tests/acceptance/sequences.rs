@@ -65,6 +65,16 @@ fn run_of_a_search_begins_no_rule_long_after_its_violation_and_still_reads_at_th
 }
 
 #[test]
+fn step_does_not_wait_for_a_node_that_has_failed_to_start() {
+    let Some(place) = store() else { return };
+    let refusal = "import os, sys\nif os.listdir(sys.argv[2]): sys.exit(2)\n";
+    place.file("store.py", &format!("{refusal}{}", place.read("store.py")));
+    let steps = ["{ on: { ready: $v }, within: 50m }"];
+    place.run(&after_restart("safe", &steps), 1, &["did not start again"]);
+    assert!(place.history().contains("nothing will start it"));
+}
+
+#[test]
 fn event_that_does_not_come_within_its_time_proves_nothing() {
     let Some(place) = store() else { return };
     let never = AT_WRITE.replace("8s", "1s");

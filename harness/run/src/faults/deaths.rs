@@ -135,6 +135,19 @@ impl FaultInjector {
         }
     }
 
+    /// Notes that a node did not start at the end of a fault. It is lost, unless an operator, its
+    /// restart policy or the end of a disk fault may start it again.
+    pub(super) fn note_failed_start(&mut self, node: &str) {
+        self.has_death = true;
+        let has_broken_disk =
+            self.active.iter().any(|it| it.injected.threat() == Threat::BrokenDisk);
+        let may_return = self.has_operator() || !self.restarts.is_empty() || has_broken_disk;
+        if !may_return && self.system.cluster.pid(node).is_err() {
+            self.has_lost_node.cancel();
+            self.lost.send_modify(|lost| lost.push(node.into()));
+        }
+    }
+
     /// Whether a node has ended because of errors that it had during a fault that is over. Only
     /// the reference node guarantees an exit status for that.
     fn is_of_earlier_fault(&self, exit: &Exit) -> bool {

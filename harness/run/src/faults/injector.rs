@@ -497,7 +497,9 @@ impl FaultInjector {
     fn ended(&mut self, planned: &PlannedFault, ended: Ended, effect: Effect) {
         self.under_way.remove(&planned.id);
         self.schedule_log.ended(planned, ended.progress);
-        self.has_death |= effect.evidence.read().nodes().any(|it| it.did_not_start().is_some());
+        for line in effect.evidence.read().nodes().filter(|it| it.did_not_start().is_some()) {
+            self.note_failed_start(line.node().unwrap_or_default());
+        }
 
         let mut line = effect
             .evidence

@@ -1,9 +1,10 @@
 //! The order in which a search plays its scenarios.
 //!
-//! Half of the time goes to the cheap families, which have found most bugs. A quarter goes to the
-//! other families, and a quarter to random combinations. Within a [`Share`], the families take
-//! turns with one cluster each. Within a family, the scenarios follow their rank. None is repeated
-//! before the others of its share have been played.
+//! The cheap families have found most bugs. Each of them has a turn first, and together they get
+//! half of the clusters. A quarter goes to the other families, and a quarter to random
+//! combinations. Within a [`Share`], the families take turns with one cluster each. Within a
+//! family, the scenarios follow their rank. None is repeated before the others of its share have
+//! been played.
 
 use std::collections::BTreeMap;
 
@@ -60,12 +61,14 @@ pub(crate) struct Chooser<'a> {
     pub(crate) pool: &'a Pool,
 }
 
-/// Families that have a fixed part of the time together.
+/// Families that have a fixed part of the clusters together.
 struct Share {
     /// In the order of their turns.
     families: Vec<Family>,
-    /// How much time they get, relative to the other shares.
+    /// How many clusters they get, relative to the other shares.
     parts: f64,
+    /// Whether each of them has a turn before the other shares begin.
+    comes_first: bool,
 }
 
 impl Chooser<'_> {
@@ -73,7 +76,7 @@ impl Chooser<'_> {
     pub(crate) fn choose(&self) -> Option<Vec<Scenario>> {
         let open = self.open_scenarios();
         let mut shares = self.shares();
-        shares.shared_sort_by(|a, b| self.time_used(a, &open).total_cmp(&self.time_used(b, &open)));
+        shares.shared_sort_by(|a, b| self.progress(a, &open).total_cmp(&self.progress(b, &open)));
 
         for mut share in shares {
             share.families.retain(|family| self.seconds_each(*family) <= self.jobs.left);
@@ -92,8 +95,8 @@ impl Chooser<'_> {
     fn shares(&self) -> Vec<Share> {
         let subject = self.jobs.subject;
         let setup = subject.default_setup();
-        let commits = |parts| Share { families: vec![Family::Commit], parts };
-        let cheap = Share { families: CHEAP.into(), parts: 2.0 };
+        let commits = |parts| Share { families: vec![Family::Commit], parts, comes_first: true };
+        let cheap = Share { families: CHEAP.into(), parts: 2.0, comes_first: true };
         let mut shares = if subject.has_built_in_store {
             vec![commits(4.0)]
         } else if subject.clients.iter().any(|client| subject.tests_library(&setup, client)) {
@@ -104,21 +107,23 @@ impl Chooser<'_> {
 
         let mut others = [&OTHERS[..], &CHEAP].concat();
         others.retain(|family| shares.iter().all(|share| !share.families.contains(family)));
-        shares.push(Share { families: others, parts: 1.0 });
-        shares.push(Share { families: vec![Family::Random], parts: 1.0 });
+        shares.push(Share { families: others, parts: 1.0, comes_first: false });
+        shares.push(Share { families: vec![Family::Random], parts: 1.0, comes_first: false });
         shares
     }
 
-    /// Returns the time that a share will have had after one more cluster, relative to its parts.
-    /// They are halved once all of its scenarios have been played.
-    fn time_used(&self, share: &Share, open: &Open<'_>) -> f64 {
-        let mut seconds = self.life();
-        for family in &share.families {
-            seconds += self.jobs.state.spent(Purpose::Explore(*family)).seconds;
-            seconds += self.running(*family) as f64 * self.life();
+    /// Returns how many clusters a share will have had after its next one, relative to its parts.
+    /// They are halved once all of its scenarios have been played. The lowest is next.
+    fn progress(&self, share: &Share, open: &Open<'_>) -> f64 {
+        let awaits_turn =
+            |family: &Family| open.contains_key(family) && self.clusters(*family) == 0;
+        if share.comes_first && share.families.iter().any(awaits_turn) {
+            return 0.0;
         }
+        let clusters = 1 + share.families.iter().map(|family| self.clusters(*family)).sum::<u64>();
         let has_new_scenario = share.families.iter().any(|family| self.rounds(*family, open) == 0);
-        if has_new_scenario { seconds / share.parts } else { 2.0 * seconds / share.parts }
+        let parts = if has_new_scenario { share.parts } else { share.parts / 2.0 };
+        clusters as f64 / parts
     }
 
     /// Returns the scenarios that can start now. Those that may only repeat a finding come last
@@ -148,12 +153,9 @@ impl Chooser<'_> {
 
     /// Returns how many turns a family has had.
     fn clusters(&self, family: Family) -> u64 {
-        self.jobs.state.spent(Purpose::Explore(family)).runs + self.running(family)
-    }
-
-    fn running(&self, family: Family) -> u64 {
-        let jobs = self.jobs.running.iter();
-        jobs.filter(|job| job.purpose == Purpose::Explore(family)).count() as u64
+        let purpose = Purpose::Explore(family);
+        let running = self.jobs.running.iter().filter(|job| job.purpose == purpose).count();
+        self.jobs.state.spent(purpose).runs + running as u64
     }
 
     /// Returns the next scenarios of a family that can share a cluster, and fit into its life.

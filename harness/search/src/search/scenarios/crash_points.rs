@@ -129,9 +129,9 @@ pub(crate) fn tour(writer: &Writer<'_>, observed: &BTreeSet<String>) -> Vec<Scen
     for (phase, steps) in phases(writer).into_iter().filter(|it| !observed.contains(&it.0)) {
         let is_first = observed.is_empty() && tour.is_empty();
         let load = if is_first { wait(2 * OBSERVATION_TIME) } else { vec![] };
-        let stay = [writer.ready(), wait(OBSERVATION_TIME.max(writer.timing.t(1.0)))].concat();
-        let election = if phase == ELECTION { writer.election() } else { vec![] };
-        let steps = vec![load, name("victim", &writer.follower()), steps, election, stay];
+        let begun = if phase == ELECTION { writer.election() } else { writer.ready() };
+        let stay = wait(OBSERVATION_TIME.max(writer.timing.t(1.0)));
+        let steps = vec![load, name("victim", &writer.follower()), steps, begun, stay];
         tour.push(writer.scenario(Family::CrashPoint, phase, steps));
     }
 

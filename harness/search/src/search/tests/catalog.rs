@@ -211,14 +211,14 @@ fn lock_clients_never_wait_for_writes() {
 }
 
 #[test]
-fn cheap_families_come_first_and_get_half_of_the_time() {
+fn cheap_families_come_first_and_get_half_of_the_clusters() {
     use Family::{CatchUp, CrashPoint, Disk, Hold, Hook, NewCluster, Random};
     let cheap = [NewCluster, Disk, Hook, CatchUp, CrashPoint, Hold];
     let jobs = explore(&subject("etcd"), 40, |_| false);
     let families = Vec::from_iter(jobs.iter().map(|job| job.scenarios[0].family));
-    let of_cheap = Vec::from_iter(families.iter().copied().filter(|it| cheap.contains(it)));
-    assert_eq!((families[0], &of_cheap[..6]), (NewCluster, &cheap[..]));
-    assert_eq!((of_cheap.len(), families.iter().filter(|it| **it == Random).count()), (20, 10));
+    assert_eq!(families[..6], cheap);
+    let of_cheap = families.iter().filter(|it| cheap.contains(it)).count();
+    assert_eq!((of_cheap, families.iter().filter(|it| **it == Random).count()), (20, 10));
 }
 
 #[test]

@@ -15,11 +15,13 @@ BUILT_IN = ["nomad", "consul", "etcd"]
 # Lost data breaks most invariants, whether or not the protocol has a bug.
 INTACT = r".*; needs: (?!.*(power_loss|disk error|\(at ))"
 NODE_ID = r"nodes-alive.*new cluster"
+LOST_AFTER_KILL = r"(lost|stale).*; needs: (?!.*(power|disk)).*kill"
 # The symptom of each bug, as a pattern for `FINGERPRINT; needs: FAULTS`.
 BUGS = {
     "ovsdb": {"a follower cannot start": r"did not start again.*disk error"},
+    "pysyncobj-0.3.17": {"writes are lost after kills": LOST_AFTER_KILL},
     "pysyncobj": {
-        "writes are lost after kills": r"(lost|stale).*; needs: (?!.*(power|disk)).*kill",
+        "writes are lost after kills": LOST_AFTER_KILL,
         "#166: the commit index decreases": "commit-index-never-decreases" + INTACT,
         "#167: next index ≤ match index": "next-index-exceeds-match-index" + INTACT,
         "#167: the match index decreases": "match-index-never-decreases" + INTACT,
@@ -120,7 +122,7 @@ def print_table(
     print(f"\n| system | bug | {' | '.join(binaries)} |\n|---|---|{'---|' * len(binaries)}")
     times: dict[str, list[float]] = {binary: [] for binary in binaries}
     for name in names:
-        for bug, pattern in BUGS.get(name.split("-")[0], {}).items():
+        for bug, pattern in (BUGS.get(name) or BUGS.get(name.split("-")[0], {})).items():
             cells = []
             for binary in binaries:
                 searches = [results[Job(name, seed, binary)] for seed in seeds]

@@ -267,9 +267,18 @@ impl Crash<'_> {
         let which = if self.nth.is_some() { "a later" } else { "the first" };
         let third = self.third.map(|fault| format!("; {fault} a third node")).unwrap_or_default();
         let name = format!("{how} {which} {on} of {files} during {phase}{third}");
-        let is_variation = self.nth.is_some() || self.third.is_some();
-        let rank = Rank { round: target.rank.round + usize::from(is_variation), ..target.rank };
+        let rank = Rank { round: self.round(target), ..target.rank };
         Scenario { rank, ..writer.scenario(Family::CrashPoint, name, steps) }
+    }
+
+    /// Right after a rename, one file is newer than the others. Such a crash comes first, if no
+    /// third node can hide its damage.
+    fn round(&self, target: &Target<'_>) -> usize {
+        if self.is_after && self.point.on == "rename" && self.third == Some("partition") {
+            return 0;
+        }
+        let is_variation = self.nth.is_some() || self.third.is_some();
+        1 + target.rank.round + usize::from(is_variation)
     }
 
     fn leave_third_behind(&self, writer: &Writer<'_>) -> Vec<Value> {

@@ -222,7 +222,7 @@ fn cheap_families_come_first_and_get_half_of_the_clusters() {
 }
 
 #[test]
-fn crash_points_begin_with_each_operation_once_and_with_the_rarest() {
+fn crash_points_begin_after_renames_and_then_take_each_operation_once_the_rarest_first() {
     let point = |phase, files, count, total| json!({ "phase": phase, "on": "rename", "files": files, "count": count, "total": total });
     let points = json!([
         point("load", "log", 50, 90),
@@ -235,7 +235,8 @@ fn crash_points_begin_with_each_operation_once_and_with_the_rarest() {
     all.sort_by_key(|it| it.rank);
     let mut targets = Vec::from_iter(all.iter().map(|it| it.name.split_once(" of ").unwrap().1));
     targets.dedup();
-    assert_eq!(targets[..2], ["snapshot during recovery", "log during load"]);
+    let with_third = "log during load; partition a third node";
+    assert_eq!(targets[..3], [with_third, "snapshot during recovery", "log during load"]);
 }
 
 #[test]

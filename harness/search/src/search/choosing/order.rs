@@ -13,7 +13,7 @@ use faultline_base::random::stream;
 
 use crate::search::job::Jobs;
 use crate::search::scenarios::random::{Pool, combination};
-use crate::search::scenarios::scenario::{Family, Scenario};
+use crate::search::scenarios::scenario::{Family, Rank, Scenario};
 use crate::search::state::Spent;
 use crate::search::state::record::Purpose;
 
@@ -126,13 +126,15 @@ impl Chooser<'_> {
         clusters as f64 / parts
     }
 
-    /// Returns the scenarios that can start now. Those that may only repeat a finding come last
-    /// among those that were tried as often.
+    /// Returns the scenarios that can start now. Those that may only repeat a finding come last in
+    /// their round, and no later: a finding that needs just a kill would put off most scenarios.
     fn open_scenarios(&self) -> Open<'_> {
         let findings = &self.jobs.state.findings;
         let mut all = Vec::from_iter(self.catalog.iter().filter(|(it, _)| self.is_available(it)));
         all.shared_sort_by_key(|(it, place)| {
-            (self.tries(it), findings.is_triggered_by(&it.needs), it.rank, *place)
+            let Rank { is_postponed, round, frequency } = it.rank;
+            let may_repeat = findings.is_triggered_by(&it.needs);
+            (self.tries(it), is_postponed, round, may_repeat, frequency, *place)
         });
 
         let mut open = Open::new();

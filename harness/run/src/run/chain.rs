@@ -44,9 +44,14 @@ impl TestBed {
 
         let crashed = self.injector.has_lost_node.clone();
         let has_violation = self.has_violation.clone();
+        let first_fault = self.injector.has_begun.clone();
         let faults_end = faults_end.clone();
         Some(AbortOnDropHandle::new(tokio::spawn(async move {
-            has_violation.run_until_cancelled(crashed.cancelled()).await;
+            let violated = async {
+                first_fault.cancelled().await;
+                has_violation.cancelled().await;
+            };
+            crashed.run_until_cancelled(violated).await;
             tokio::time::sleep(RECOVERY_LIMIT).await;
             faults_end.cancel();
         })))

@@ -82,6 +82,15 @@ impl Jobs<'_> {
         groups.any(|it| !it.is_suspicion() && !it.is_known(self.known) && !is_open(it))
     }
 
+    /// Whether a run may end after its first violation. One that is accepted, that every run has,
+    /// or that rests on an injected status would cut every run short.
+    pub(super) fn may_end_early(&self, job: &Job) -> bool {
+        matches!(job.purpose, Purpose::Explore(_))
+            && self.known.is_empty()
+            && self.state.findings.groups().iter().all(|group| group.needs.has_fault())
+            && !job.scenarios.iter().any(Scenario::injects_status)
+    }
+
     pub(super) fn learned(&self) -> Learned<'_> {
         let State { timing, points, pointless, .. } = self.state;
         Learned { subject: self.subject, timing, points: points.as_deref(), pointless }

@@ -52,7 +52,7 @@ impl Jobs<'_> {
     }
 
     fn awaits_first_failover(&self) -> bool {
-        self.state.spent(Purpose::Failover).runs == 0 && self.failover().is_some()
+        !self.knows_timing() && self.failover().is_some()
     }
 
     /// Whether there is something to learn, and as much time again to use it.

@@ -11,6 +11,8 @@ use crate::shrink::{FAULT_KEYS, list};
 
 /// What a power loss needs if it spares nothing of the first start.
 const NEW_CLUSTER: &str = "(new cluster)";
+/// A disk that is slow or stalls, and loses nothing.
+const DISK_LATENCY: &str = "disk latency";
 
 /// Kinds of faults, and the conditions under which they are injected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -109,11 +111,13 @@ impl Needs {
 
     /// Returns that of its harshest fault.
     pub(super) fn harshness(&self) -> Harshness {
+        let has_disk_error =
+            self.0.iter().any(|it| it.kind() == Some("disk") && it.text != DISK_LATENCY);
         let of_kinds = self.kinds().map(|kind| match kind {
             REST => Harshness::NoFault,
             "responses" => Harshness::LostResponse,
             "power_loss" => Harshness::PowerLoss,
-            "disk" => Harshness::DiskError,
+            "disk" if has_disk_error => Harshness::DiskError,
             "damage" | "wipe" | "replace" => Harshness::Damage,
             _ => Harshness::NodeAway,
         });
@@ -185,7 +189,7 @@ fn describe(kind: &str, fault: &Value) -> String {
         "hook" => format!("hook {}", fault["name"].as_str().unwrap_or_default()),
         "disk" if fault["error"].is_string() => "disk error".into(),
         "disk" if fault["short"] == true => "disk with short writes".into(),
-        "disk" => "disk latency".into(),
+        "disk" => DISK_LATENCY.into(),
         "power_loss" if fault["torn"].is_object() => "power_loss with torn writes".into(),
         _ if fault["node"] == "all" => format!("{kind} of all nodes"),
         _ => kind.into(),
@@ -202,6 +206,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn stalled_disk_is_no_harsher_than_a_node_that_is_away() {
+        let of =
+            |disk: Value| Needs::of_steps([&json!({ "inject": [{ "disk": disk }] })]).harshness();
+        assert_eq!(of(json!({ "stall": true })), Harshness::NodeAway);
+        assert_eq!(of(json!({ "error": "EIO" })), Harshness::DiskError);
+    }
 
     #[test]
     fn needs_are_stored_as_texts_and_read_back() {

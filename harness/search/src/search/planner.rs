@@ -113,11 +113,8 @@ impl Planner for SearchPlanner<'_> {
     }
 
     fn shortcuts(&self, plan: &RunPlan) -> Shortcuts {
-        let purpose = self.running.get(plan).map(|job| job.purpose);
-        // A violation that is accepted, or that every run has, must not cut every run short.
-        let mut groups = self.archive.state.findings.groups().iter();
-        let is_expected = !self.search.known.is_empty() || groups.any(|it| !it.needs.has_fault());
-        let ends_after_violation = matches!(purpose, Some(Purpose::Explore(_))) && !is_expected;
+        let ends_after_violation =
+            self.running.get(plan).is_some_and(|job| self.jobs().may_end_early(job));
         Shortcuts { skips_mutation_score: true, ends_after_violation }
     }
 

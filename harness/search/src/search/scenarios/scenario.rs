@@ -139,6 +139,11 @@ impl Scenario {
         }
     }
 
+    /// Whether a client gets a status of HTTP instead of its response.
+    pub(crate) fn injects_status(&self) -> bool {
+        self.steps.iter().any(|step| step["all_of"][0]["responses"]["instead"].is_number())
+    }
+
     /// Whether its victim is the leader.
     pub(crate) fn aims_at_leader(&self) -> bool {
         self.steps.iter().any(|step| step["name"]["victim"] == "leader")

@@ -56,6 +56,7 @@ fn each_kind_of_request_loses_its_response_in_each_way_that_can_show_a_bug() {
         (count(Family::Response, "POST of clients"), count(Family::Response, "500")),
         (4, 0)
     );
+    assert!(all.iter().all(|it| it.injects_status() == it.name.contains("500 instead")));
     let unreadable = all.iter().find(|it| it.name.contains("unreadable")).unwrap();
     assert_eq!(unreadable.steps[7]["all_of"][0]["responses"]["nth"], 8);
 }

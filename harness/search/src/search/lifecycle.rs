@@ -1,30 +1,13 @@
 //! A search from its first line to its last: claims a directory, runs, and records how it ended.
 
-use std::time::Duration;
-
 use super::phase::{FAILURES_MAX, Phase};
-use super::planner::SearchPlanner;
+use super::planner::{Search, SearchPlanner};
 use super::reporting::gaps;
 use super::reporting::verdict;
 use super::state::archive::Archive;
 use super::state::record::{Ending, FORMAT, Header, Line};
-use super::subject::Subject;
-use crate::campaign::{Known, Origin, Shard};
+use crate::campaign::Origin;
 use crate::runner::Runner;
-
-/// A search to run.
-pub struct Search {
-    pub subject: Subject,
-    pub known: Known,
-    /// The time of the whole search, with what it has used before it was resumed.
-    pub time: Duration,
-    /// The seed, unless the search is resumed.
-    pub seed: u64,
-    pub shard: Shard,
-    /// What the user calls the build.
-    pub label: Option<String>,
-    pub shows_progress: bool,
-}
 
 impl Search {
     /// Makes sure that a directory is empty or has an earlier part of this search, and claims it.

@@ -26,7 +26,7 @@ mod subject;
 mod tests;
 mod timing;
 
-pub use lifecycle::Search;
+pub use planner::Search;
 pub use reporting::summary::{Coverage, Finding, Note, ScenarioResult, Summary};
 pub use state::archive::{Archive, is_search};
 pub use subject::Subject;

@@ -14,7 +14,6 @@ use super::choosing::confirming;
 use super::choosing::order::{Chooser, Shuffled};
 use super::choosing::settings;
 use super::job::{Job, Jobs};
-use super::lifecycle::Search;
 use super::observing::observe;
 use super::phase::Phase;
 use super::reporting::status::{Status, StatusDisplay};
@@ -23,13 +22,29 @@ use super::scenarios::random::Pool;
 use super::scenarios::scenario::Scenario;
 use super::state::archive::Archive;
 use super::state::record::{Line, Outcome, Purpose};
+use super::subject::Subject;
 use super::subject::setup::file_text;
+use crate::campaign::{Known, Shard};
 use crate::runner::{Planner, Run, RunPlan, Runner, Shortcuts};
 
 /// The seconds that a run takes after its last fault, at least.
 const AFTERMATH: f64 = 5.0;
 /// The seeds of two shards are so far apart.
 const SEEDS_PER_SHARD: u64 = 1_000_000;
+
+/// A search to run.
+pub struct Search {
+    pub subject: Subject,
+    pub known: Known,
+    /// The time of the whole search, with what it has used before it was resumed.
+    pub time: Duration,
+    /// The seed, unless the search is resumed.
+    pub seed: u64,
+    pub shard: Shard,
+    /// What the user calls the build.
+    pub label: Option<String>,
+    pub shows_progress: bool,
+}
 
 pub(super) struct SearchPlanner<'a> {
     search: &'a Search,

@@ -112,7 +112,8 @@ impl<'a> Limits<'a> {
         let selection = kind.map_or(Selection::All, Selection::Kind);
         let name = kind.unwrap_or("operation");
         for gap in &gaps.long {
-            if let Some(exemption) = self.exemption(selection, &gap.time(), limit) {
+            let exemption = self.timeline.exemption_of_gap(&self.host, selection, gap, limit);
+            if let Some(exemption) = exemption {
                 let length = duration(gap.length());
                 self.doubt(exemption, &format!("no {name} succeeded for {length}"));
             } else {
@@ -172,7 +173,7 @@ impl<'a> Limits<'a> {
     fn check_recovery(&mut self, recovery: &Recovery, limit: u64) {
         match recovery.is_in_time(limit) {
             Ok(true) => {}
-            Ok(false) => match self.exemption(Selection::All, &recovery.time, limit) {
+            Ok(false) => match self.exemption(&recovery.time, limit) {
                 Some(exemption) => {
                     let id = &recovery.fault.id;
                     self.doubt(exemption, &format!("too slow to recover after {id}"));
@@ -183,8 +184,8 @@ impl<'a> Limits<'a> {
         }
     }
 
-    fn exemption(&self, of: Selection<'_>, outage: &Range<u64>, limit: u64) -> Option<Exemption> {
-        self.timeline.exemption(&self.host, of, outage, limit)
+    fn exemption(&self, outage: &Range<u64>, limit: u64) -> Option<Exemption> {
+        self.timeline.exemption(&self.host, Selection::All, outage, limit)
     }
 
     fn doubt(&mut self, exemption: Exemption, what: &str) {
@@ -230,7 +231,7 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
     });
     if gap.paused > 0 {
         let paused = duration(gap.paused);
-        steps.push(format!("The {paused} in which clients were not allowed to send do not count."));
+        steps.push(format!("The {paused} in which no client tried do not count."));
     }
 
     let length = duration(gap.length());

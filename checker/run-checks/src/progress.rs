@@ -173,7 +173,7 @@ fn violation(stalls: &Stalls<'_>, stall: &Stall<'_>, within: u64) -> Violation {
     ];
     if gap.paused > 0 {
         let paused = duration(gap.paused);
-        explanation.push(format!("The {paused} in which they were not allowed to do not count."));
+        explanation.push(format!("The {paused} in which none tried do not count."));
     }
 
     let none = none_of(stalls.selection);

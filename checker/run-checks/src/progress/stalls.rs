@@ -109,7 +109,7 @@ impl<'a> Stalls<'a> {
         limit: u64,
     ) -> Option<Exemption> {
         let limit = limit.saturating_add(stall.gap.length().saturating_sub(counted));
-        self.timeline.exemption(host, self.selection, &stall.gap.time(), limit)
+        self.timeline.exemption_of_gap(host, self.selection, &stall.gap, limit)
     }
 
     /// Lists the requests of a stall. One that the last success has overtaken says nothing.

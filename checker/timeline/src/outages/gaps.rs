@@ -1,11 +1,13 @@
 //! Finds the times in which clients waited and nothing succeeded.
 //!
 //! A *gap* begins with the first invocation after a success, or with the success itself if other
-//! operations are still open. It ends with the next success. Without one it ends with its last
-//! operation, as it does if no operation began in it. It is unknown when a client gave up an
-//! operation without a completion: such an operation keeps a gap open beyond the next success, and
-//! not beyond the one after. Nor is it known when the clients of a history file stopped trying, so
-//! its last gap lasts until its end.
+//! operations are still open. It ends with the next success, or else when the clients stop failing.
+//! An operation that a success has overtaken says nothing about the time after its own end, so the
+//! gap is *idle* from then until the next invocation.
+//!
+//! It is unknown when a client gave up an operation without a completion: such an operation keeps a
+//! gap open beyond the next success, and not beyond the one after. Nor is it known when the clients
+//! of a history file stopped trying, so its last gap lasts until its end.
 
 use std::ops::Range;
 
@@ -19,8 +21,10 @@ use crate::pauses::paused;
 pub struct Gap {
     pub from: u64,
     pub to: u64,
-    /// How much of that time the clients were not allowed to ask.
+    /// How much of that time was idle, or the clients were not allowed to ask.
     pub paused: u64,
+    /// From when to when it was idle.
+    idle: (u64, u64),
     /// The last success before the gap.
     pub before: Option<u32>,
     /// An operation for which a client waited when the gap began.
@@ -52,6 +56,8 @@ pub(super) struct GapTracker<'a> {
     hanging: Option<u32>,
     /// Whether an operation began in the current gap, so that it lasts until a success.
     has_attempt: bool,
+    /// From when to when the current gap was idle. The end is `u64::MAX` while it is.
+    idle: Option<(u64, u64)>,
     /// Until when a client has waited so far.
     waited_until: u64,
     gaps: Gaps,
@@ -64,6 +70,15 @@ impl Gap {
 
     pub fn length(&self) -> u64 {
         self.to - self.from - self.paused
+    }
+
+    /// Returns its part in a time, in which the clients had these pauses.
+    pub(super) fn within(&self, time: &Range<u64>, pauses: &[Range<u64>]) -> Self {
+        let from = self.from.max(time.start);
+        let to = self.to.min(time.end).max(from);
+        let idle = self.idle.0.clamp(from, to)..self.idle.1.clamp(from, to);
+        let paused_otherwise = paused(pauses, &(from..to)) - paused(pauses, &idle);
+        Self { from, to, paused: idle.end - idle.start + paused_otherwise, ..*self }
     }
 }
 
@@ -89,6 +104,7 @@ impl<'a> GapTracker<'a> {
             open: None,
             hanging: None,
             has_attempt: false,
+            idle: None,
             waited_until: 0,
             gaps: Gaps::default(),
         }
@@ -103,13 +119,22 @@ impl<'a> GapTracker<'a> {
     }
 
     pub(super) fn finish(mut self, timeline: &Timeline<'_>) -> Gaps {
-        let end = timeline.end();
-        self.close(if timeline.is_of_run { self.waited_until.min(end) } else { end }, None);
+        let end = match self.idle {
+            Some((from, u64::MAX)) => from,
+            _ if !timeline.is_of_run => timeline.end(),
+            // Clients may be stuck in other requests, and so not try these again.
+            _ if self.has_attempt => timeline.end_of_failures(self.waited_until),
+            _ => self.waited_until,
+        };
+        self.close(end.min(timeline.end()), None);
         self.gaps
     }
 
     fn begin(&mut self, time: u64, place: u32, end: u32) {
         self.has_attempt = true;
+        if let Some((_, until @ u64::MAX)) = &mut self.idle {
+            *until = time;
+        }
         if end == NEVER {
             self.hanging = Some(place);
             self.waited_until = u64::MAX;
@@ -123,7 +148,7 @@ impl<'a> GapTracker<'a> {
         self.open.take_if(|(_, last)| *last == place);
         if !is_success {
             if self.open.is_none() && !self.has_attempt {
-                self.close(time, None);
+                self.idle = Some((time, u64::MAX));
             }
             return;
         }
@@ -139,9 +164,11 @@ impl<'a> GapTracker<'a> {
 
     /// Ends the current gap, if there is one. `after` is the success that ends it.
     fn close(&mut self, to: u64, after: Option<u32>) {
+        let idle = self.idle.take().unwrap_or_default();
         let Some((from, attempt)) = self.since.take() else { return };
-        let paused = paused(self.pauses, &(from..to));
-        let gap = Gap { from, to, paused, before: self.gaps.last_success, attempt, after };
+        let before = self.gaps.last_success;
+        let gap = Gap { from, to, paused: 0, idle, before, attempt, after };
+        let gap = gap.within(&gap.time(), self.pauses);
         if self.gaps.longest.is_none_or(|longest| gap.length() > longest.length()) {
             self.gaps.longest = Some(gap);
         }

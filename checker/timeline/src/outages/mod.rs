@@ -140,9 +140,7 @@ impl<'a> Timeline<'a> {
 
     /// Returns the part of a gap that lies in a time, which it must overlap.
     pub fn part(&self, selection: Selection<'_>, gap: &Gap, time: &Range<u64>) -> Gap {
-        let from = gap.from.max(time.start);
-        let to = gap.to.min(time.end).max(from);
-        Gap { from, to, paused: self.paused(selection, &(from..to)), ..*gap }
+        gap.within(time, self.pauses(selection))
     }
 
     /// Returns for how much of a time clients were not allowed to send these operations.
@@ -153,6 +151,20 @@ impl<'a> Timeline<'a> {
     /// Returns the time of the last event.
     pub fn end(&self) -> u64 {
         self.history.events().checked_sub(1).map_or(0, |last| self.history.time(last))
+    }
+
+    /// Returns until when operations of any kind only failed, from a time on.
+    fn end_of_failures(&self, from: u64) -> u64 {
+        let first = self.events.partition_point(|(event, _)| self.time_of(*event) <= from);
+        let mut end = from;
+        for step in self.steps(&self.events[first..]) {
+            match step.change {
+                Change::Completion { is_success: true } => break,
+                Change::Completion { is_success: false } => end = step.time,
+                Change::Invocation { .. } => {}
+            }
+        }
+        end
     }
 
     fn waits_among(

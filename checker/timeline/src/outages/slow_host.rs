@@ -31,6 +31,18 @@ impl Timeline<'_> {
         host.exemption_for_parts(outage, &explainable, limit)
     }
 
+    /// Does the same for a gap, whose idle time does not count either.
+    pub fn exemption_of_gap(
+        &self,
+        host: &Host,
+        selection: Selection<'_>,
+        gap: &Gap,
+        limit: u64,
+    ) -> Option<Exemption> {
+        let idle = gap.paused - self.paused(selection, &gap.time());
+        self.exemption(host, selection, &gap.time(), limit.saturating_add(idle))
+    }
+
     /// Lists the parts of an outage in which its requests waited, or no others succeeded either.
     fn explainable(&self, selection: Selection<'_>, outage: &Range<u64>) -> Vec<Range<u64>> {
         let events = events(self.history, &self.ends, self.places_around(outage));

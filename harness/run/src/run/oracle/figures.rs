@@ -33,7 +33,9 @@ pub(super) fn wrong_figure(oracle: &Oracle<'_>, verdict: &RunVerdict) -> Option<
         return Some("the outage has a wrong beginning");
     }
 
-    let asked_until = oracle.log.last_ends[&kinds];
+    // An outage of one kind goes on while the other only fails.
+    let last_kind = if trouble.covers(Kinds::All) { Kinds::All } else { kinds };
+    let asked_until = oracle.log.last_ends[&last_kind];
     let latest_end = asked_until.min(trouble.time.end + clients.timeout);
     let right_end = attempts.end.saturating_sub(pace)..=latest_end + pace;
     if right_end.contains(&reported.end) { None } else { Some("the outage has a wrong end") }

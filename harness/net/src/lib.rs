@@ -43,7 +43,7 @@ pub use messages::{
 };
 pub use packets::{LinkName, PacketRelays};
 pub use protocols::Reading;
-pub use published::PublishedPort;
+pub use published::{Destination, PublishedPort};
 pub use streams::StreamRelays;
 pub use switch::{
     Break, Bridge, Connection, Exchange, REQUEST_BYTES_MAX, Replacement, Selector, Switch, Tap,

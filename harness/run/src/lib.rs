@@ -7,6 +7,7 @@
 pub mod clients;
 pub mod cluster;
 mod faults;
+mod leader_address;
 mod observer;
 pub mod on_demand;
 mod protocols;

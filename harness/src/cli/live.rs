@@ -14,8 +14,8 @@ use faultline_os::disk::hand_over;
 use faultline_os::session::Streams;
 use faultline_results::report::table;
 use faultline_run::on_demand::{
-    Exec, FaultRequest, FaultSummary, Healed, NodeStatus, Refusal, Request, SOCKET_VARIABLE,
-    Status, connect, is_in_image, socket_of,
+    Exec, FaultRequest, Healed, Injected, NodeStatus, Refusal, Request, SOCKET_VARIABLE, Status,
+    connect, is_in_image, socket_of,
 };
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -55,6 +55,10 @@ pub(super) struct FaultArguments {
     /// Let the run pass even if this fault has no effect
     #[arg(long)]
     allow_no_effect: bool,
+    /// Return only when another node leads, and fail if none does within this time
+    #[arg(long, value_name = "TIME", value_parser = duration, num_args = 0..=1)]
+    #[arg(require_equals = true, default_missing_value = "1m")]
+    wait_for_failover: Option<Duration>,
     #[command(flatten)]
     live: LiveArguments,
 }
@@ -87,24 +91,35 @@ pub(super) struct ExecArguments {
     live: LiveArguments,
 }
 
-pub(super) fn fault(
-    FaultArguments { fault, lasts, allow_no_effect, live }: &FaultArguments,
-) -> Exit {
+pub(super) fn fault(arguments: &FaultArguments) -> Exit {
+    let FaultArguments { fault, lasts, allow_no_effect, wait_for_failover, live } = arguments;
     let execution = std::env::var("FAULTLINE_EXECUTION").ok().and_then(|it| it.parse().ok());
     let request = Request::Fault(FaultRequest {
         yaml: fault.join(" "),
         execution,
         lasts: *lasts,
         allows_no_effect: *allow_no_effect,
+        failover_limit: *wait_for_failover,
     });
-    let fault: FaultSummary = receive(&live.send(&request)?)?;
+    let injected: Injected = receive(&live.send(&request)?)?;
     if live.json {
-        out!("{}", json!(fault));
+        out!("{}", json!(injected));
     } else {
-        err!("faultline: {}", sanitize::line(&fault.action));
-        out!("{}", fault.id);
+        err!("faultline: {}", sanitize::line(&describe(&injected)));
+        out!("{}", injected.fault.id);
     }
     Ok(ExitCode::Valid)
+}
+
+fn describe(Injected { fault, leader, rival }: &Injected) -> String {
+    let mut text = fault.action.clone();
+    if let Some(leader) = leader {
+        text += &format!("; {leader} leads now");
+    }
+    if let Some(rival) = rival {
+        text += &format!(", but {rival} claims to lead too, so the address `leader` has not moved");
+    }
+    text
 }
 
 pub(super) fn heal(HealArguments { ids, quiet_for, live }: &HealArguments) -> Exit {
@@ -129,7 +144,7 @@ pub(super) fn status(live: &LiveArguments) -> Exit {
         out!("{}", json!(status));
         return Ok(ExitCode::Valid);
     }
-    let Status { nodes, leader, faults } = sanitize::texts(&status);
+    let Status { nodes, leader, faults, .. } = sanitize::texts(&status);
     let mut rows = table(&["node", "address", "state", "pid"], &Screen::of(&io::stdout()));
     for NodeStatus { name, address, state, pid, .. } in nodes {
         let address = address.unwrap_or_default();
@@ -141,6 +156,9 @@ pub(super) fn status(live: &LiveArguments) -> Exit {
         for (port, at) in ports {
             out!("port {}:{port}: {at}", sanitize::line(name));
         }
+    }
+    for (port, at) in &status.leader_ports {
+        out!("port leader:{port}: {at}");
     }
     for fault in &faults {
         out!("fault {}: {}", fault.id, fault.action);

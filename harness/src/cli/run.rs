@@ -113,8 +113,8 @@ pub(super) struct RunOptions {
     /// If a run fails, keep its cluster alive until Ctrl-C, for `faultline status` and `exec`
     #[arg(long)]
     hold: bool,
-    /// Publish this TCP port of every node, or of one node or role, on a free port of 127.0.0.1,
-    /// during a test or a hold; repeatable
+    /// Publish this TCP port of every node, or of one node, one role or `leader`, on a free port of
+    /// 127.0.0.1, during a test or a hold; repeatable
     #[arg(long, value_name = "[NODE:]PORT", value_delimiter = ',')]
     publish: Vec<Publication>,
     #[arg(skip)]
@@ -422,7 +422,7 @@ impl RunOptions {
             ));
         }
         self.publish.iter().try_for_each(|port| {
-            port.nodes(workload).map(drop).map_err(|why| usage(format!("--publish {port}: {why}")))
+            port.names(workload).map(drop).map_err(|why| usage(format!("--publish {port}: {why}")))
         })
     }
 

@@ -10,6 +10,9 @@ use faultline_os::ledger::OpenRepair;
 use faultline_spec::workload::{Fault, FaultRule, Workload};
 use faultline_systems::system_file::file::SystemFile;
 
+/// The one fault of an existing cluster that needs no hook.
+const TRANSFER: &str = "transfer";
+
 /// Fails unless the user wants the faults of these workloads on existing clusters. `trust`
 /// says so without a question.
 pub(super) fn ask_before_faults<'a>(
@@ -28,7 +31,7 @@ pub(super) fn ask_before_faults<'a>(
             faults.map(Fault::hook_name).collect()
         } else {
             // Another seed may draw any of them, and a command may request any.
-            file.hooks.keys().map(String::as_str).collect()
+            file.hooks.keys().map(String::as_str).chain([TRANSFER]).collect()
         };
         lines.extend(hooks.into_iter().filter_map(|hook| line(file, hook)));
     }
@@ -47,6 +50,9 @@ pub(super) fn ask_before_faults<'a>(
 
 /// Describes how a hook begins and ends a fault: `etcd: pause by `docker pause …`, ended by `…``.
 fn line(file: &SystemFile, name: &str) -> Option<String> {
+    if name == TRANSFER && !file.hooks.contains_key(name) {
+        return file.transfer_limit().map(|_| format!("{}: {name}, a request", file.name));
+    }
     let (begin, end) = match file.hooks.get(name)?.commands() {
         Some(commands) => commands.shown(),
         None => return Some(format!("{}: {name}, a request", file.name)),

@@ -9,7 +9,7 @@ use faultline_base::console::out;
 use faultline_os::ledger::ProcessIdentity;
 use faultline_os::processes::caller;
 use faultline_os::resources;
-use faultline_run::on_demand::Publication;
+use faultline_run::on_demand::{Publication, Status};
 use faultline_spec::workload::Workload;
 use serde_json::json;
 
@@ -26,8 +26,8 @@ use super::{Exit, run_failed, usage};
 pub(super) struct UpArguments {
     #[command(flatten)]
     cluster: ClusterArguments,
-    /// Publish this TCP port of every node, or of one node or role, on a free port of 127.0.0.1;
-    /// repeatable
+    /// Publish this TCP port of every node, or of one node, one role or `leader`, on a free port of
+    /// 127.0.0.1; repeatable
     #[arg(long, value_name = "[NODE:]PORT", value_delimiter = ',')]
     publish: Vec<Publication>,
     /// End the cluster when this process exits [default: the program that calls `up`]
@@ -66,7 +66,10 @@ pub(super) fn up(arguments: &UpArguments) -> Exit {
     let status = status_of(&run)?;
     harness.detach().map_err(run_failed)?;
     if arguments.json {
-        out!("{}", json!({ "run": run, "nodes": status.nodes, "leader": status.leader }))
+        let Status { nodes, leader, leader_ports, .. } = status;
+        let cluster =
+            json!({ "run": run, "nodes": nodes, "leader": leader, "leader_ports": leader_ports });
+        out!("{cluster}")
     } else {
         out!("{}", run.display())
     }

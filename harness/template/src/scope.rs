@@ -14,7 +14,7 @@ use super::tokens::variables::Variables;
 
 /// Every variable that templates and expressions can use somewhere, so that a misspelt one is an
 /// error of the file.
-pub(super) const NAMES: [&str; 39] = [
+pub(super) const NAMES: [&str; 40] = [
     // Everywhere.
     "node",
     "nodes",
@@ -42,6 +42,8 @@ pub(super) const NAMES: [&str; 39] = [
     "peer", //
     // A partition.
     "others", //
+    // A transfer.
+    "successor", //
     // The operation of a client.
     "key",
     "value",

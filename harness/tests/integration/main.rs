@@ -11,6 +11,7 @@ mod engine;
 mod engines;
 mod evidence;
 mod existing_clusters;
+mod failover;
 mod first_gate;
 mod host_network;
 mod images;

@@ -98,6 +98,17 @@ members:
       json: { peerURLs: ["http://{{ member.address }}:2380"] }
     when: status == 200
 
+transfer:
+  id:
+    http: { method: POST, url: "http://{{ successor.address }}:2379/v3/maintenance/status", json: {} }
+    value: body.header.member_id
+  http:
+    method: POST
+    url: "http://{{ node.address }}:2379/v3/maintenance/transfer-leadership"
+    json: { targetID: "{{ id }}" }
+  when: status == 200
+  within: 10s
+
 links: { read: etcd-raft }
 
 hooks:

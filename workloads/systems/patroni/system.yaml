@@ -118,6 +118,15 @@ leader:
   http: { url: "http://{{ node.address }}:8008/primary" }
   leads: status == 200
 
+# A switchover. In synchronous mode, Patroni refuses every successor but the synchronous replica.
+# It responds with 503 if it has accepted the request, but has not seen the result in time.
+transfer:
+  http:
+    method: POST
+    url: "http://{{ node.address }}:8008/switchover"
+    json: { leader: "{{ node.name }}", candidate: "{{ successor.name }}" }
+  when: status in [200, 503]
+
 logs: { convict: ['\bPANIC: '] }
 
 # Replicas reject serializable transactions, so they serve no stale reads.

@@ -66,6 +66,35 @@ leader:
   leads: ("\r\n" ~ node.address ~ "\r\n") in output and "failover_in_progress" not in output
   term: (output | split("config-epoch\r\n") | last | split("\r\n"))[1] | int
 
+# FAILOVER (since Redis 6.2) loses no write, and leaves connections open. Sentinel does not know
+# that command, so it then fails over to the same node, which it chooses by its priority.
+# SENTINEL FAILOVER alone would leave two masters for seconds, and then close all connections.
+transfer:
+  command:
+    - sh
+    - -c
+    - |
+      old() { "$0" -h {{ node.address }} "$@"; }
+      new() { "$0" -h {{ successor.address }} "$@"; }
+      sentinel() { old -p 26379 SENTINEL "$@"; }
+      await() { for _ in $(seq 110); do "$1" && return; sleep 0.1; done; echo "not $1"; false; }
+      preferred() { awk 'key == "ip" { ip = $0 } key == "slave-priority" && $0 == 1 { print ip } { key = $0 }'; }
+      is_preferred() { [ "$(sentinel REPLICAS main | preferred)" = {{ successor.address }} ]; }
+      is_master() { new ROLE | grep -qx master; }
+      is_sentinel_idle() { ! sentinel MASTER main | grep -q failover_in_progress; }
+
+      new CONFIG SET replica-priority 1 | grep -qx OK || exit 1
+      sentinel DEBUG info-period 100 >/dev/null   # or else it learns the priority only after 10 s
+      await is_preferred && reply=ready
+      sentinel DEBUG info-period 10000 >/dev/null
+      [ "$reply" ] && reply=$(old FAILOVER TO {{ successor.address }} 6379 TIMEOUT 5000)
+      [ "$reply" = OK ] && await is_master && has_moved=yes
+      new CONFIG SET replica-priority 100 >/dev/null
+      [ "$has_moved" ] && old CONFIG REWRITE && sentinel FAILOVER main && await is_sentinel_idle
+      echo "$reply"
+      [ "$reply" = OK ]
+    - "{{ with.name }}-cli"
+
 clients:
   register: { redis: { port: 6379, wait: "{{ with.wait }}" } }
   counter: { redis: { port: 6379, wait: "{{ with.wait }}" } }

@@ -284,6 +284,7 @@ notes! {
     RestStarted: "rest-started",
     RestEnded: "rest-ended",
     ConsumersReplaced: "consumers-replaced",
+    LeaderAddress: "leader-address",
 }
 
 impl Note {

@@ -12,6 +12,7 @@
 mod claims;
 mod errors;
 mod setup;
+mod stale;
 #[cfg(test)]
 mod tests;
 pub(super) mod warnings;
@@ -29,6 +30,8 @@ pub use checker_timeline::suite::{Assertion, End, Execution, Outline, Serving, S
 use serde_json::json;
 
 use self::errors::{distinct_errors, error_line};
+#[doc(hidden)]
+pub use self::stale::StaleConnections;
 pub use self::work::Work;
 
 /// Name of the check.
@@ -101,6 +104,7 @@ pub(crate) struct Suite<'a> {
     recorded_reasons: Vec<(u64, String)>,
     /// The commands whose background processes were killed.
     leftovers: Vec<(u64, String)>,
+    stale_connections: Option<StaleConnections>,
     first_fault: Option<u64>,
     /// The time of the heal, and why it left a cluster that cannot serve, if it did.
     outage: Option<(u64, String)>,
@@ -126,6 +130,7 @@ impl<'a> Suite<'a> {
             no_control: read(history, NO_CONTROL)?,
             recorded_reasons: read(history, DOUBT)?,
             leftovers: read(history, LEFTOVERS)?,
+            stale_connections: read(history, StaleConnections::F)?.pop().map(|(_, stale)| stale),
             first_fault: first_fault.map(|line| line.time),
             outage: heal.and_then(|heal| Some((heal, setup::outage(history, heal)?))),
         })
@@ -155,6 +160,12 @@ impl<'a> Suite<'a> {
 
         let mut report = findings.report(NAME, self.scope(&reached), &reasons, metrics);
         report.has_possible_violation = has_possible_violation;
+        // A test that passes may have meant to stay with the former leader.
+        if let Some(stale) = &self.stale_connections
+            && report.verdict != Verdict::Valid
+        {
+            report.detail = format!("{stale}; {}", report.detail);
+        }
         // An allowed failure can hide a real error, so a pass shows what it has allowed.
         let errors = distinct_errors(self.ended_as(End::Tolerated), NAMED_MAX);
         if report.verdict == Verdict::Valid && !errors.is_empty() {

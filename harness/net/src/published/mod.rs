@@ -7,8 +7,8 @@ mod relay;
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -27,6 +27,15 @@ use crate::switch::{Gates, SocketKind};
 /// failed `accept`.
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// Says where a published port leads.
+pub trait Destination: Send + Sync {
+    /// Returns the node that gets new connections, if any does.
+    fn node(&self) -> Option<String>;
+
+    /// Whether the port has to refuse connections to this node.
+    fn is_down(&self, node: &str) -> bool;
+}
+
 /// A port on the host. It closes with all its connections when this is dropped.
 pub struct PublishedPort {
     pub address: SocketAddr,
@@ -35,27 +44,31 @@ pub struct PublishedPort {
 }
 
 impl PublishedPort {
-    /// Opens a free port that leads to this port of a node. It refuses connections while the node
-    /// `is_down`.
+    /// Opens a free port that leads to this port of one of the nodes. A connection stays with the
+    /// node that was the destination when it was opened.
     pub fn open(
         links: &dyn Links,
-        node: &str,
+        nodes: &[String],
         port: u16,
-        is_down: impl Fn() -> bool + Send + Sync + 'static,
+        destination: Box<dyn Destination>,
     ) -> anyhow::Result<Self> {
-        let target = links.address_seen_by(CLIENTS, node).context("the node has no address")?;
-        let gates = links.switch().map(|switch| switch.gates(node));
+        let mut routes = Vec::new();
+        for node in nodes {
+            let host = links.address_seen_by(CLIENTS, node).context("the node has no address")?;
+            let gates = links.switch().map(|switch| switch.gates(node));
+            routes.push(Arc::new(Route { node: node.clone(), target: (host, port).into(), gates }));
+        }
         let listener = Arc::new(Listener::open()?);
-        gates.iter().for_each(|it| it.add(Arc::downgrade(&listener) as _, SocketKind::Listener));
         let address = listener.address()?;
         let proxy = Arc::new(Proxy {
             listener,
-            target: (target, port).into(),
-            gates,
-            is_down: Box::new(is_down),
+            routes,
+            current: Mutex::default(),
+            destination,
             was_accepted: false.into(),
             was_refused: false.into(),
         });
+        proxy.update();
         let mut tasks = JoinSet::new();
         tasks.spawn(proxy.clone().serve());
         tasks.spawn(proxy.clone().follow());
@@ -74,11 +87,19 @@ impl PublishedPort {
     }
 }
 
-struct Proxy {
-    listener: Arc<Listener>,
+/// The way to one node.
+struct Route {
+    node: String,
     target: SocketAddr,
     gates: Option<Arc<Gates>>,
-    is_down: Box<dyn Fn() -> bool + Send + Sync>,
+}
+
+struct Proxy {
+    listener: Arc<Listener>,
+    routes: Vec<Arc<Route>>,
+    /// The route whose links the listener follows.
+    current: Mutex<Option<Arc<Route>>>,
+    destination: Box<dyn Destination>,
     /// Whether the node has accepted any connection so far.
     was_accepted: AtomicBool,
     /// Whether the node has refused any connection so far.
@@ -95,11 +116,31 @@ impl Proxy {
     }
 
     fn update(&self) {
-        self.gates.iter().for_each(|it| it.update());
+        self.routes.iter().flat_map(|route| &route.gates).for_each(|gates| gates.update());
+        self.listener.set_open(|| self.route().is_some_and(|route| self.listens_for(&route)));
+    }
+
+    fn listens_for(&self, route: &Route) -> bool {
         // A machine that is partitioned or has no power refuses nothing, and only a listener can
         // drop.
-        let is_silent = || self.gates.as_ref().is_some_and(|it| it.is_silent());
-        self.listener.set_open(|| !(self.is_down)() || is_silent());
+        !self.destination.is_down(&route.node)
+            || route.gates.as_ref().is_some_and(|gates| gates.is_silent())
+    }
+
+    /// Returns the route of new connections, and lets the listener follow its links.
+    fn route(&self) -> Option<Arc<Route>> {
+        let mut current = self.current.lock().expect("no thread panics while it holds the route");
+        let node = self.destination.node()?;
+        let route = self.routes.iter().find(|route| route.node == node)?;
+        let previous = current.replace(route.clone());
+        if previous.as_ref().is_none_or(|previous| previous.node != node) {
+            let listener = Arc::downgrade(&self.listener) as _;
+            previous.iter().flat_map(|it| &it.gates).for_each(|gates| gates.remove(&listener));
+            if let Some(gates) = &route.gates {
+                gates.add(listener, SocketKind::Listener);
+            }
+        }
+        Some(route.clone())
     }
 
     async fn serve(self: Arc<Self>) {
@@ -129,11 +170,12 @@ impl Proxy {
     }
 
     async fn connect(self: Arc<Self>, client: TcpStream, socket: TcpSocket) {
+        let Some(route) = self.route() else { return reset_on_close(&client) };
         let client = Arc::new(client);
-        if let Some(gates) = &self.gates {
+        if let Some(gates) = &route.gates {
             gates.add(Arc::downgrade(&client) as _, SocketKind::Connection);
         }
-        match socket.connect(self.target).await {
+        match socket.connect(route.target).await {
             Ok(node) => {
                 self.was_accepted.store(true, Ordering::Relaxed);
                 relay(&client, &node).await;
@@ -145,6 +187,6 @@ impl Proxy {
             }
         }
         // A reset is sent only once, so a cut that has just healed must not drop it.
-        self.gates.iter().for_each(|it| it.update());
+        route.gates.iter().for_each(|it| it.update());
     }
 }

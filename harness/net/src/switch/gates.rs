@@ -65,6 +65,12 @@ impl Gates {
         all.push(gate);
     }
 
+    /// Lets a socket go, which is to follow the links of another node.
+    pub(crate) fn remove(&self, socket: &Weak<dyn AsFd + Send + Sync>) {
+        self.update();
+        self.lock().retain(|gate| !gate.socket.ptr_eq(socket));
+    }
+
     /// Whether an attempt to connect to the node gets no response at all.
     pub(crate) fn is_silent(&self) -> bool {
         self.drops(SocketKind::Listener).incoming.is_some()

@@ -28,6 +28,11 @@ const DEVICES: [&str; 5] = ["null", "zero", "full", "random", "urandom"];
 const STREAMS: [(&str, &str); 4] =
     [("fd", ""), ("stdin", "/0"), ("stdout", "/1"), ("stderr", "/2")];
 
+/// Returns the `/etc/hosts` of a node, given the `directory` of its [`Root`].
+pub fn hosts_file(directory: &Path) -> PathBuf {
+    directory.join(HOSTS)
+}
+
 /// The root of a node.
 #[derive(Clone, Debug)]
 pub struct Root {
@@ -53,7 +58,7 @@ impl Root {
     /// Returns the mounts of the files that each start renews.
     pub fn binds(&self) -> Vec<Bind> {
         let hosts = Bind {
-            source: self.directory.join(HOSTS),
+            source: hosts_file(&self.directory),
             target: "/etc/hosts".into(),
             is_writable: true,
         };
@@ -99,7 +104,7 @@ impl Root {
     fn renew_hosts(&self) -> io::Result<()> {
         let next = self.directory.join("hosts.new");
         fs::copy(&self.hosts, &next)?;
-        fs::rename(next, self.directory.join(HOSTS))
+        fs::rename(next, hosts_file(&self.directory))
     }
 
     /// Replaces a path of the root by a symbolic link, unless it already is that link.

@@ -79,6 +79,8 @@ fn describe_note(event: &history::Event) -> Option<(&'static str, String)> {
             "client",
             format!("{node} responded{status} to {} of process {process}", request.name()?),
         ))
+    } else if Note::LeaderAddress.is(event) {
+        Some(("address", format!("new connections to `leader` go to {node}")))
     } else if Note::RestStarted.is(event) {
         Some(("client", "the clients rest".into()))
     } else if Note::RestEnded.is(event) {

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use super::node_log::LastOutput;
 use super::process::Process;
 use super::{Cluster, RESTART_DELAY, StartError, State};
+use crate::leader_address::EarlyWatch;
 
 /// The nodes were ready, but did not become one system.
 #[derive(Debug, thiserror::Error)]
@@ -28,11 +29,11 @@ impl SetupFailure {
 
 impl Cluster {
     /// Starts all nodes and waits until they are ready.
-    pub(crate) async fn start_all(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn start_all(&mut self, early: Option<&EarlyWatch>) -> anyhow::Result<()> {
         if self.system.fault_commands().is_some() {
             return self.find_all().await;
         }
-        for (name, process) in self.spawn_in_order().await? {
+        for (name, process) in self.spawn_in_order(early).await? {
             let process =
                 self.ready(&name, process).await.with_context(|| format!("node {name}"))?;
             self.up(&name, process);
@@ -72,7 +73,10 @@ impl Cluster {
 
     /// Starts each node as soon as those that it waits for are ready. Returns the nodes that were
     /// not waited for.
-    async fn spawn_in_order(&mut self) -> anyhow::Result<Vec<(String, Process)>> {
+    async fn spawn_in_order(
+        &mut self,
+        early: Option<&EarlyWatch>,
+    ) -> anyhow::Result<Vec<(String, Process)>> {
         let mut waiting = self.order.clone();
         // One node may get ready only after the start of a node that waits for another. So all are
         // awaited at once.
@@ -84,7 +88,10 @@ impl Cluster {
             let running = self.running();
             let is_due = |after: &[String]| after.iter().all(|node| running.contains(node));
             let due: Vec<_> = waiting.extract_if(.., |(_, after)| is_due(after)).collect();
-            for (name, _) in due {
+            for (name, after) in due {
+                if let Some(early) = early.filter(|_| !after.is_empty()) {
+                    early.before_start(&name).await;
+                }
                 let mut process = self.spawn_next(&name).await?;
                 let deadline = Instant::now() + self.system.ready_limit_of(&name);
                 deadlines.entry(name.clone()).or_insert(deadline);

@@ -59,7 +59,7 @@ pub(super) fn resolve(
     }
     let hook = fault.hook_name().to_string();
     let silences = !matches!(fault, Fault::Hook(_));
-    if commands.find(&hook).is_none() {
+    if matches!(fault, Fault::Transfer(_)) || commands.find(&hook).is_none() {
         return Ok(None);
     }
     let &[(_, target)] = fault.targets().as_slice() else { return Ok(None) };

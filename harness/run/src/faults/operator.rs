@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use faultline_base::recorder::Recorder;
-use faultline_systems::system_file::FaultCommands;
+use faultline_systems::system_file::{FaultCommands, SystemFromFile};
 use faultline_systems::{HookFailure, Members as Known, Operator, Refusal, Roster, System};
 use tokio::time::Instant;
 
@@ -74,6 +74,14 @@ impl OperatorActions {
     /// Returns the commands that inject faults into an existing cluster.
     pub(super) fn commands(&self) -> Option<&FaultCommands> {
         self.system.fault_commands()
+    }
+
+    pub(super) fn system_file(&self) -> Option<&SystemFromFile> {
+        self.system.system_file()
+    }
+
+    pub(super) async fn leader(&self) -> anyhow::Result<Leader> {
+        self.observer.find_leader(RETRY_LIMIT).await.context("no leader was found")
     }
 
     /// Executes an action of the system file on a node. Returns its response.

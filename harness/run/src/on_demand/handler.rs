@@ -17,11 +17,14 @@ use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
+use super::ports::LEADER;
 use super::{
-    Access, FaultRequest, FaultSummary, Healed, NodeStatus, Ports, Refusal, Request, Status,
+    Access, FaultRequest, FaultSummary, Healed, Injected, NodeStatus, Ports, Refusal, Request,
+    Status,
 };
 use crate::cluster::{Hosts, StartingNodes};
 use crate::faults::Requests;
+use crate::leader_address::LeaderAddress;
 use crate::observer::Observer;
 
 /// A callback for fault requests. Its arguments are the id of the requesting execution, and whether
@@ -35,6 +38,7 @@ pub(crate) struct Handler {
     pub(crate) system: Arc<dyn System>,
     pub(crate) links: Arc<dyn Links>,
     pub(crate) observer: Arc<Observer>,
+    pub(crate) leader_address: Option<Arc<LeaderAddress>>,
     pub(crate) hosts: Hosts,
     pub(crate) starting: StartingNodes,
     pub(crate) spawner: Spawner,
@@ -80,8 +84,18 @@ impl Handler {
         Ok(())
     }
 
-    async fn fault(self: Arc<Self>, request: FaultRequest) -> Result<FaultSummary, Refusal> {
-        let FaultRequest { yaml, execution, lasts, allows_no_effect } = request;
+    async fn fault(self: Arc<Self>, request: FaultRequest) -> Result<Injected, Refusal> {
+        let Some(limit) = request.failover_limit else {
+            return Ok(Injected { fault: self.inject(request).await?, leader: None, rival: None });
+        };
+        self.check_failover()?;
+        let old_leader = self.observer.last_leader();
+        let fault = self.inject(request).await?;
+        self.await_failover(fault, old_leader, limit).await
+    }
+
+    async fn inject(self: &Arc<Self>, request: FaultRequest) -> Result<FaultSummary, Refusal> {
+        let FaultRequest { yaml, execution, lasts, allows_no_effect, .. } = request;
         let fault = self.parse(&yaml).map_err(Refusal::Invalid)?;
         let is_optional = allows_no_effect || self.workload.allows_requests_without_effect();
         let begun = self.requests.begin(fault, is_optional).await;
@@ -180,7 +194,12 @@ impl Handler {
         // The last poll may be from just before a kill.
         let is_stopped = |node: &String| self.hosts.family(node).is_some_and(|it| !it.is_running());
         let leader = self.observer.leader().map(|it| it.node).filter(|node| !is_stopped(node));
-        Status { nodes, leader, faults: self.requests.active() }
+        Status {
+            nodes,
+            leader,
+            leader_ports: self.ports.of(LEADER),
+            faults: self.requests.active(),
+        }
     }
 
     pub(super) fn node_status(&self, name: String) -> NodeStatus {

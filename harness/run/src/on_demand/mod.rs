@@ -5,6 +5,7 @@
 
 mod access;
 mod exec;
+mod failover;
 mod handler;
 mod ports;
 mod socket;
@@ -27,7 +28,7 @@ pub use crate::faults::{FaultSummary, Healed};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {
-    /// The reply is a [`FaultSummary`].
+    /// The reply is an [`Injected`].
     Fault(FaultRequest),
     /// The reply is a list of [`Healed`]. Without ids, it heals all faults.
     Heal { ids: Vec<String> },
@@ -50,6 +51,20 @@ pub struct FaultRequest {
     /// After this time it heals by itself.
     pub lasts: Option<Duration>,
     pub allows_no_effect: bool,
+    /// For how long the reply may wait until another node leads.
+    pub failover_limit: Option<Duration>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Injected {
+    #[serde(flatten)]
+    pub fault: FaultSummary,
+    /// The new leader, if the request has waited for one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<String>,
+    /// Another node that still claims to lead then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rival: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -75,6 +90,9 @@ pub enum Refusal {
 pub struct Status {
     pub nodes: Vec<NodeStatus>,
     pub leader: Option<String>,
+    /// Where the host reaches the published ports that follow the leader.
+    #[serde(default)]
+    pub leader_ports: BTreeMap<u16, SocketAddr>,
     pub faults: Vec<FaultSummary>,
 }
 

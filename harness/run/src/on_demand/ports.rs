@@ -6,27 +6,31 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::num::NonZeroU16;
 use std::str::FromStr;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use anyhow::{Context, ensure};
 use faultline_base::console::err;
-use faultline_net::{Links, PublishedPort};
+use faultline_net::{Destination, Links, PublishedPort};
 use faultline_spec::workload::{LinkKind, Workload};
 use faultline_systems::system_file::file::SystemFile;
 
 use crate::cluster::Hosts;
+use crate::leader_address::LeaderAddress;
+
+/// The name of the ports that follow the leader. No node or role can have it.
+pub(super) const LEADER: &str = "leader";
 
 /// A value of `--publish`.
 #[derive(Clone, Debug)]
 pub struct Publication {
-    /// A node or a role. Without one, it is the port of every node.
+    /// A node, a role or `leader`. Without one, it is the port of every node.
     of: Option<String>,
     port: u16,
 }
 
 impl Publication {
-    /// Returns the nodes whose port it is, or why the system cannot publish it.
-    pub fn nodes(&self, workload: &Workload) -> anyhow::Result<Vec<String>> {
+    /// Returns the nodes whose port it is, or `leader`. Fails if the system cannot publish it.
+    pub fn names(&self, workload: &Workload) -> anyhow::Result<Vec<String>> {
         let system = &workload.system;
         let layout = workload.system.layout();
         let file = SystemFile::of(system).filter(|file| !file.is_existing_cluster());
@@ -34,7 +38,10 @@ impl Publication {
         let is_relayed = system.links != Some(LinkKind::Proxy) || file.ports().contains(&self.port);
         ensure!(is_relayed, "with `links: proxy`, the system file must list it in `ports`");
         let Some(name) = &self.of else { return Ok(layout.nodes) };
-        if layout.nodes.contains(name) {
+        if name == LEADER {
+            file.require_one_leader().map_err(anyhow::Error::msg)?;
+        }
+        if name == LEADER || layout.nodes.contains(name) {
             return Ok(vec![name.clone()]);
         }
         ensure!(
@@ -89,18 +96,24 @@ impl Ports {
         workload: &Workload,
         links: &dyn Links,
         hosts: &Hosts,
+        leader: Option<&Arc<LeaderAddress>>,
     ) -> anyhow::Result<()> {
         let mut open = self.lock();
         for wanted in &self.wanted {
             let failed = || format!("cannot publish {wanted}");
-            for node in wanted.nodes(workload).with_context(failed)? {
-                if let Entry::Vacant(entry) = open.entry((node.clone(), wanted.port)) {
-                    let hosts = hosts.clone();
-                    let name = node.clone();
-                    let is_down = move || hosts.is_down(&name);
-                    let port = PublishedPort::open(links, &node, wanted.port, is_down);
-                    entry.insert(port.with_context(failed)?);
-                }
+            for name in wanted.names(workload).with_context(failed)? {
+                let Entry::Vacant(entry) = open.entry((name.clone(), wanted.port)) else {
+                    continue;
+                };
+                let leader = leader.filter(|_| name == LEADER).cloned();
+                let nodes = if leader.is_some() {
+                    workload.system.node_names()
+                } else {
+                    vec![name.clone()]
+                };
+                let destination = Box::new(Endpoint { name, leader, hosts: hosts.clone() });
+                let port = PublishedPort::open(links, &nodes, wanted.port, destination);
+                entry.insert(port.with_context(failed)?);
             }
         }
         for ((node, port), published) in open.iter() {
@@ -124,7 +137,7 @@ impl Ports {
         }
     }
 
-    /// Returns the addresses on the host, by the ports of a node.
+    /// Returns the addresses on the host, by the ports of a node or of `leader`.
     pub(super) fn of(&self, node: &str) -> BTreeMap<u16, SocketAddr> {
         let open = self.lock();
         let of_node = open.iter().filter(|((owner, _), _)| owner == node);
@@ -133,5 +146,25 @@ impl Ports {
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, u16), PublishedPort>> {
         self.open.lock().expect("no thread panics while it holds the ports")
+    }
+}
+
+/// The node of a name, or the leader if it has that address.
+struct Endpoint {
+    name: String,
+    leader: Option<Arc<LeaderAddress>>,
+    hosts: Hosts,
+}
+
+impl Destination for Endpoint {
+    fn node(&self) -> Option<String> {
+        match &self.leader {
+            Some(address) => address.node(),
+            None => Some(self.name.clone()),
+        }
+    }
+
+    fn is_down(&self, node: &str) -> bool {
+        self.hosts.is_down(node)
     }
 }

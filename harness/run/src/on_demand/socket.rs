@@ -102,6 +102,7 @@ async fn accept(listener: &UnixListener, handler: Arc<Handler>, access: Access) 
             }
         };
         // A test connects as soon as it has the reply.
+        handler.update_leader_address();
         handler.ports.update();
         let _ = (&stream).write_all(for_output(&json!(reply).to_string()).as_bytes());
     })?;

@@ -35,6 +35,8 @@ pub(crate) struct Reply {
     /// `412`, `ok`, `nil` or `error 23505`.
     pub(crate) words: String,
     pub(crate) is_error: bool,
+    /// `412` or `23505`, if the server has responded with an error. A `nil` is none.
+    pub(crate) code: Option<String>,
 }
 
 impl Reply {
@@ -44,11 +46,12 @@ impl Reply {
             Protocol::Http => {
                 let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
                 let words = String::from_utf8_lossy(code).into_owned();
-                return Some(Self { words, is_error: code[0] >= b'4' });
+                let is_error = code[0] >= b'4';
+                return Some(Self { code: is_error.then(|| words.clone()), words, is_error });
             }
             // This is how Redis refuses a conditional write.
             Protocol::Redis if matches!(response, b"$-1\r\n" | b"*-1\r\n" | b"_\r\n") => {
-                return Some(Self { words: "nil".into(), is_error: true });
+                return Some(Self { words: "nil".into(), is_error: true, code: None });
             }
             Protocol::Redis => {
                 let mut replies = std::iter::successors(Some(response), |it| after_value(it));
@@ -64,8 +67,8 @@ impl Reply {
             Protocol::Kafka | Protocol::Tls | Protocol::Unknown => return None,
         };
         Some(match error {
-            Some(code) => Self { words: format!("error {code}"), is_error: true },
-            None => Self { words: "ok".into(), is_error: false },
+            Some(code) => Self { words: format!("error {code}"), is_error: true, code: Some(code) },
+            None => Self { words: "ok".into(), is_error: false, code: None },
         })
     }
 }

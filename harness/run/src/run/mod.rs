@@ -22,6 +22,7 @@ mod digest_samples;
 mod digests;
 mod directory;
 mod doctor;
+mod failover;
 mod history;
 mod hold;
 mod inputs;
@@ -181,6 +182,7 @@ impl Run<'_> {
 
         // Settle. A cluster that never gets ready is no error of the harness: the checks report it.
         let has_settled = !stop.is_cancelled() && bed.settle(workload, stop).await;
+        bed.update_leader_address();
         if !has_settled || !bed.set_up(workload).await? {
             return Ok(());
         }
@@ -200,6 +202,7 @@ impl Run<'_> {
         let healed_at = bed.recorder.now();
         bed.heal(workload, driving, stop).await?;
         bed.requests.finish_census();
+        bed.record_stale_connections(workload);
 
         // Final reads. They expose lost writes that no client happened to read.
         if !stop.is_cancelled() && !bed.has_stalled(workload) {

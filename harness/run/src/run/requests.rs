@@ -41,6 +41,7 @@ impl TestBed {
             requests: self.injector.requests(seed),
             system: self.system.clone(),
             observer: self.observer.clone(),
+            leader_address: self.leader_address.clone(),
             hosts: self.injector.cluster().hosts.clone(),
             starting: self.injector.cluster().starting().clone(),
             links,
@@ -67,7 +68,7 @@ impl TestBed {
     pub(super) fn publish(&self) -> anyhow::Result<()> {
         let Some(server) = &self.server else { return Ok(()) };
         let Handler { ports, workload, links, hosts, .. } = &*server.handler;
-        ports.open(workload, &**links, hosts)
+        ports.open(workload, &**links, hosts, self.leader_address.as_ref())
     }
 
     /// Lets `faultline down` cancel this token.

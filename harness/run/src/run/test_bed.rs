@@ -39,6 +39,7 @@ use super::{Options, Run};
 use crate::clients::{ClientPool, Router};
 use crate::cluster::{Cluster, Platform};
 use crate::faults::{FaultInjector, OperatorActions, RequestWatch, ScheduleLog, TestedSystem};
+use crate::leader_address::{EarlyWatch, LeaderAddress};
 use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
 use crate::simulation::{Simulation, SimulationSetup};
@@ -55,6 +56,8 @@ pub(super) struct TestBed {
     pub(super) suite: Option<Arc<SuiteRunner>>,
     pub(super) system: Arc<dyn System>,
     pub(super) observer: Arc<Observer>,
+    pub(super) leader_address: Option<Arc<LeaderAddress>>,
+    _address_watch: Option<AbortOnDropHandle<()>>,
     pub(super) recorder: Arc<Recorder>,
     pub(super) requests: Arc<RequestWatch>,
     pub(super) names: Vec<String>,
@@ -111,7 +114,9 @@ impl TestBed {
         cluster.intercept(workload, recorder, optional_disks);
 
         let waiting = options.progress.then(|| show_start(system.clone()));
-        start_nodes(&mut cluster, stop).await?;
+        let leader_address = LeaderAddress::of(&*system, &names, recorder);
+        let early = leader_address.as_ref().and_then(|it| EarlyWatch::start(it, &*system, &names));
+        start_nodes(&mut cluster, early, stop).await?;
         drop(waiting);
 
         let observer = Arc::new(Observer::start(&*system, &names, recorder));
@@ -138,6 +143,8 @@ impl TestBed {
             clients,
             suite,
             system,
+            _address_watch: leader_address.as_ref().map(|address| address.follow(&observer)),
+            leader_address,
             observer,
             recorder: recorder.clone(),
             requests,
@@ -148,6 +155,8 @@ impl TestBed {
             behind_since: None,
             server: None,
         };
+
+        bed.watch_former_leaders();
 
         // Test commands can request faults, and so can the user of a held cluster.
         let takes_requests = bed.suite.is_some() || options.hold;
@@ -217,14 +226,18 @@ fn client_pool(
 const START_GRACE: Duration = Duration::from_secs(2);
 
 /// Starts all nodes, and waits until they are ready or the run is interrupted.
-async fn start_nodes(cluster: &mut Cluster, stop: &CancellationToken) -> anyhow::Result<()> {
+async fn start_nodes(
+    cluster: &mut Cluster,
+    early: Option<EarlyWatch>,
+    stop: &CancellationToken,
+) -> anyhow::Result<()> {
     let given_up = async {
         stop.cancelled().await;
         tokio::time::sleep(START_GRACE).await;
     };
     tokio::select! {
         biased; // A simulation has to repeat itself.
-        started = cluster.start_all() => started,
+        started = cluster.start_all(early.as_ref()) => started,
         () = given_up => Ok(()),
     }
 }

@@ -17,6 +17,9 @@ const HERE: &str = "/faultline/here";
 /// The `PATH` of an image that sets none.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
+/// The directory of a node's root, within that of the node.
+pub(super) const ROOT_DIRECTORY: &str = "container";
+
 /// What a container is made from.
 #[derive(Clone, Copy)]
 pub(super) struct Blueprint<'a> {
@@ -34,7 +37,7 @@ impl Blueprint<'_> {
         let Image { digest, root: image, config, .. } = self.image;
         let hostname = render_or(self.spec.hostname.as_ref(), self.node_field("name"), self.scope)?;
         let root = Root {
-            directory: dir.join("container"),
+            directory: dir.join(ROOT_DIRECTORY),
             image: image.clone(),
             digest: digest.clone(),
             hostname: hostname.clone(),

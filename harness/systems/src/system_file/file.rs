@@ -43,6 +43,7 @@ use super::members::MemberRules;
 use super::request::{Asked, Request};
 use super::runbook::RecoverRules;
 use super::steps::Step;
+use super::transfer::TransferRules;
 
 /// The subdirectory of a run that has copies of the files beside the system file.
 pub const COPIES: &str = "system";
@@ -102,6 +103,8 @@ pub struct SystemFile {
     #[serde(default)]
     pub hooks: BTreeMap<String, Hook>,
     pub(super) members: Option<MemberRules>,
+    /// How to ask the leader for a planned failover.
+    pub(super) transfer: Option<Asked<TransferRules>>,
     #[serde(default)]
     pub links: LinkRules,
     #[serde(default)]
@@ -389,6 +392,31 @@ impl SystemFile {
     /// Whether the file says who leads.
     pub fn reports_leader(&self) -> bool {
         matches!(self.leader, Leadership::Sources(_))
+    }
+
+    /// Fails unless the system has one leader, and the file says how to find it.
+    pub fn require_one_leader(&self) -> Result<(), String> {
+        if self.sharded {
+            return Err(format!("{} is sharded, so it has no single leader", self.name));
+        }
+        if self.reports_leader() { Ok(()) } else { Err(self.why_leader_is_unknown()) }
+    }
+
+    /// Says why a file that does not report the leader cannot be used with one.
+    pub(crate) fn why_leader_is_unknown(&self) -> String {
+        let name = &self.name;
+        if self.has_no_leaders() {
+            return format!("{name} has no leader (`leader: none` in its system file)");
+        }
+        format!(
+            "the leader is unknown: add `leader` to the system file of {name}, as in `leader: {{ \
+             http: {{ url: … }}, leads: status == 200 }}` (docs/probes.md)"
+        )
+    }
+
+    /// Returns how long a transfer of the leadership may take, if the file says how to ask for one.
+    pub fn transfer_limit(&self) -> Option<Duration> {
+        self.transfer.as_ref().map(|transfer| transfer.rules.within)
     }
 
     /// Whether it says who leads in which term.

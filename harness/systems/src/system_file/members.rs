@@ -29,9 +29,9 @@ pub(crate) struct MemberRules {
 /// How to read the member's name from a response.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct IdRules {
+pub(super) struct IdRules {
     /// None if the node is not a member.
-    value: Expression,
+    pub(super) value: Expression,
 }
 
 impl MemberRules {

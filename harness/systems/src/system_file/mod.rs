@@ -34,6 +34,7 @@ mod site;
 mod steps;
 pub mod suite;
 mod topology;
+mod transfer;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -54,6 +55,7 @@ use self::file::{Leadership, SystemFile};
 pub use self::hooks::CommandHook;
 use self::hooks::Hook;
 use self::host_network::HostNetwork;
+pub use self::hosts::LeaderName;
 pub use self::images::image_digests;
 use self::installation::data_directory;
 pub use self::invariants::Sampler;
@@ -176,6 +178,15 @@ impl SystemFromFile {
             readiness,
             host_network,
         })
+    }
+
+    pub fn file(&self) -> &SystemFile {
+        &self.file
+    }
+
+    /// Returns the host name `leader`, unless the run has no host names, or a node has that one.
+    pub fn leader_name(&self) -> Option<LeaderName> {
+        self.nodes.leader_name()
     }
 
     fn client_of(&self, kind: ObjectKind, spec: &ClientSpec, number: usize) -> Box<dyn Client> {

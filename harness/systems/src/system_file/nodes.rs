@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Error, anyhow, ensure};
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::Links;
+use faultline_os::container::hosts_file;
 use faultline_os::processes::own_tmp;
 use faultline_os::spawner::Spawner;
 use faultline_spec::plan::CLIENTS;
@@ -17,7 +18,9 @@ use netns::Namespace;
 use serde_json::{Value, json};
 
 use super::container::Blueprint;
+use super::container::ROOT_DIRECTORY;
 use super::file::{COPIES, INITIALIZE_LIMIT, NodeSpec, SystemFile, Tmp};
+use super::hosts::LeaderName;
 use super::installation::{Installation, data_directory};
 use super::program::{Launcher, find_program};
 use super::shared::Share;
@@ -125,6 +128,18 @@ impl Nodes {
             setup.spawner.call(own_tmp).context("cannot mount /tmp: set `tmp: shared`")?;
         }
         Ok(nodes)
+    }
+
+    pub(super) fn leader_name(&self) -> Option<LeaderName> {
+        let mut copies = Vec::new();
+        let mut addresses = BTreeMap::new();
+        for (name, scope) in &self.own {
+            addresses.insert(name.clone(), scope.value("node")?["address"].as_str()?.into());
+            if self.spec(name)?.image.is_some() {
+                copies.push(hosts_file(&self.directory.data(name).join(ROOT_DIRECTORY)));
+            }
+        }
+        LeaderName::new(self.directory.file("hosts"), copies, addresses)
     }
 
     pub(super) fn layout(&self) -> Layout {

@@ -13,6 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::analysis::{Class, RunVerdict};
 use checker::history::{Client, Outcome, Source, ValueId, View};
+use checker::nemesis::Note;
 use checker::report::Violation;
 use faultline_base::sanitize::shortened;
 use flate2::Compression;
@@ -60,6 +61,7 @@ pub(super) fn payload(run_data: &RunData, run_verdict: &RunVerdict, quotes: &Quo
         "logs": quotes.rows(tick),
         "logCaveats": quotes.log.caveats,
         "roles": roles(run_data, tick),
+        "address": leader_address(run_data, tick),
         "disks": run_data.copies.disks,
         "violations": violations(run_data, run_verdict, tick),
         "tables": columns.tables,
@@ -279,6 +281,15 @@ fn roles(run_data: &RunData, tick: u64) -> Vec<Value> {
         })
     });
     lanes.collect()
+}
+
+/// Lists each move of the address `leader`: its time, and the node.
+fn leader_address(run_data: &RunData, tick: u64) -> Vec<Value> {
+    let moves = Note::LeaderAddress.lines(&run_data.history).map(|line| {
+        let node = line.node.as_deref().unwrap_or_default();
+        json!([line.time / tick, shortened(node, NAME_CHARS_MAX)])
+    });
+    moves.collect()
 }
 
 fn violations(run_data: &RunData, run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {

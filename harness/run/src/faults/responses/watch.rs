@@ -6,9 +6,11 @@
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use anyhow::Context;
 use checker::nemesis::{FaultLine, Note};
+use checker::properties::commands::StaleConnections;
 use faultline_base::calls::Call;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize;
@@ -19,6 +21,7 @@ use faultline_spec::plan::CLIENTS;
 use super::census::Census;
 use super::selection::SeenNames;
 use super::{ActiveFault, NAME_CHARS_MAX};
+use crate::leader_address::{LeaderAddress, Response, StaleRequests};
 use crate::protocols::{Reply, Request, RequestReader};
 
 /// The most requests that are recorded for an operation after it has lost a response.
@@ -44,11 +47,15 @@ struct State {
     /// By the addresses of client and server.
     connections: BTreeMap<[SocketAddrV4; 2], ConnectionState>,
     owners: SocketOwners,
+    /// None unless test commands can use the address of the leader.
+    stale: Option<StaleRequests>,
 }
 
 #[derive(Debug, Default)]
 struct ConnectionState {
     reader: RequestReader,
+    /// When it had its first request.
+    opened: Duration,
     /// Whether it belongs to each program that was looked at, by pid.
     is_of_program: BTreeMap<u32, bool>,
 }
@@ -81,6 +88,16 @@ impl RequestWatch {
         self.recorder.record(Line::note(Note::Requests, line));
     }
 
+    /// Starts to look for requests that go to a former leader.
+    pub(crate) fn watch_former_leaders(&self, address: Arc<LeaderAddress>) {
+        self.state().stale = Some(StaleRequests::new(address));
+    }
+
+    /// Returns the connections that still go to a predecessor of this leader.
+    pub(crate) fn stale_connections(&self, leader: &str) -> Option<StaleConnections> {
+        self.state().stale.as_ref()?.summary(leader)
+    }
+
     pub(super) fn add_fault(&self, fault: ActiveFault) {
         self.state().faults.push(fault);
     }
@@ -102,7 +119,7 @@ impl Selector for RequestWatch {
     fn select(&self, connection: Connection<'_>, turn: Turn<'_>) -> Option<Replacement> {
         let (server, client) = connection.link;
         let mut state = self.state();
-        let request = state.name(connection, turn);
+        let request = state.name(connection, turn, self.recorder.now());
         let mut calls = self.recorder.calls.open();
 
         let Some((fault, replacement)) = state.offer(connection, &request, turn) else {
@@ -132,14 +149,18 @@ impl Selector for RequestWatch {
 
 impl State {
     /// Names a request, and counts it.
-    fn name(&mut self, connection: Connection<'_>, turn: Turn<'_>) -> Request {
+    fn name(&mut self, connection: Connection<'_>, turn: Turn<'_>, now: Duration) -> Request {
         let (server, _) = connection.link;
         let own = self.connections.entry(connection.ends).or_default();
         if connection.is_new {
-            *own = ConnectionState::default();
+            *own = ConnectionState { opened: now, ..ConnectionState::default() };
         }
         let request = own.reader.read(turn);
 
+        if let Some(stale) = &mut self.stale {
+            let error = Reply::read(request.protocol, turn.response).and_then(|reply| reply.code);
+            stale.add(Response { connection, opened: own.opened, request: &request, error });
+        }
         self.seen.entry(server.clone()).or_default().add(&request);
         if let Some(census) = &mut self.census
             && server != CLIENTS
@@ -198,7 +219,7 @@ fn line_of(request: &Request, turn: Turn<'_>) -> FaultLine {
     let name = sanitize::shortened(&request.name, NAME_CHARS_MAX);
     let line = FaultLine::default().name(&name).is_read(request.is_read());
     match Reply::read(request.protocol, turn.response) {
-        Some(Reply { words, is_error }) => {
+        Some(Reply { words, is_error, .. }) => {
             line.status(&sanitize::shortened(&words, NAME_CHARS_MAX)).is_error(is_error)
         }
         None => line,

@@ -50,6 +50,7 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
         (Fault::Hook(_) | Fault::Replace(_), Simulation) => {
             "this fault needs a system file that defines it"
         }
+        (Fault::Transfer(_), Custom(file) | Existing(file)) => return unsupported_transfer(file),
         (_, Existing(file)) => return unsupported_in_existing(file, fault),
 
         (Fault::Kill(_) | Fault::Terminate(_) | Fault::Restart(_), _) => return None,
@@ -109,10 +110,6 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
         (Fault::Members(_), Custom(_)) => {
             "only the reference node supports these membership changes: use `replace` to remove a \
              node and add it again"
-        }
-        (Fault::Transfer(_), Custom(_)) => {
-            "leadership transfer is built in only for the reference node: add a hook to the system \
-             file"
         }
         (Fault::Replace(_), Reference) => {
             "the reference node never reuses a node name: use `members: { replace: …, by: … }`"
@@ -188,7 +185,7 @@ impl Validation<'_> {
                 format!("{name} is an existing cluster, whose processes Faultline cannot watch")
             }
             Trigger::Leader(_) if file.reports_leader() => return,
-            Trigger::Leader(_) => no_leader(file),
+            Trigger::Leader(_) => file.why_leader_is_unknown(),
             Trigger::Message(_) if self.workload.system.protocol().is_some() => return,
             Trigger::Message(_) => unreadable(file),
             Trigger::Behind(_) | Trigger::CaughtUp(_) => {
@@ -229,7 +226,9 @@ fn unknown_role(needs: NeededRoles, platform: Platform<'_>) -> Option<String> {
         Maelstrom if leader || candidate => {
             Some("Maelstrom programs do not report a leader: use node names or `any`".into())
         }
-        Custom(file) | Existing(file) if leader && !file.reports_leader() => Some(no_leader(file)),
+        Custom(file) | Existing(file) if leader && !file.reports_leader() => {
+            Some(file.why_leader_is_unknown())
+        }
         Custom(file) | Existing(file) if candidate => {
             Some(format!("{} does not report candidates", file.name))
         }
@@ -340,13 +339,18 @@ pub(super) fn unreadable(file: &SystemFile) -> String {
     format!("cannot decode the messages between nodes of {}: {reason}", file.name)
 }
 
-fn no_leader(file: &SystemFile) -> String {
-    let name = &file.name;
-    if file.has_no_leaders() {
-        format!("{name} has no leader (`leader: none` in its system file)")
-    } else {
-        format!("the leader is unknown: add `leader` to the system file of {name}")
+fn unsupported_transfer(file: &SystemFile) -> Option<String> {
+    if let Err(why) = file.require_one_leader() {
+        return Some(why);
     }
+    if file.transfer_limit().is_some() {
+        return None;
+    }
+    Some(format!(
+        "add `transfer` to the system file of {}: the request that asks the leader for a planned \
+         failover (docs/cluster-faults.md#transfer)",
+        file.name
+    ))
 }
 
 /// Returns why it is impossible to wait for an event of programs for Maelstrom.

@@ -56,6 +56,7 @@ pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     let step_results = file.try_steps(&step_scope);
     tried.extend(step_results.into_iter().map(|result| (vec!["setup"], result)));
     tried.extend(file.recover.iter().map(|rules| (vec!["recover"], rules.try_out(&scope))));
+    tried.extend(file.transfer.iter().map(|asked| (vec!["transfer"], asked.try_out(&scope))));
     tried.push((vec!["prepare"], file.try_prepare()));
     let status =
         file.status.iter().flat_map(|status| status.errors(&scope, !file.is_existing_cluster()));

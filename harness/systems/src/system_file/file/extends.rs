@@ -27,6 +27,10 @@ fn completed_from(text: &str, base: &str, base_text: &str) -> Result<String, Str
         forget_replaced_clients(&mut inherited, own);
     }
     forget_unreachable_snapshots(&mut inherited, &all);
+    // It speaks to the programs and ports of the built-in nodes.
+    if has_own_nodes(&all) {
+        inherited.remove("transfer");
+    }
     inherited.retain(|key, _| key != "name" && !all.contains_key(key));
     if inherited.is_empty() {
         return Ok(text.into());
@@ -73,10 +77,13 @@ fn forget_unreachable_snapshots(inherited: &mut Mapping, own: &Mapping) {
         return;
     };
     let lacks = |key| own.get("with").is_some_and(|with| with.get(key).is_none());
-    let has_own_nodes = own.contains_key("node") || own.contains_key("roles");
-    if has_own_nodes || settings.keys().any(lacks) {
+    if has_own_nodes(own) || settings.keys().any(lacks) {
         search.remove("snapshots");
     }
+}
+
+fn has_own_nodes(own: &Mapping) -> bool {
+    own.contains_key("node") || own.contains_key("roles")
 }
 
 fn yaml(value: &Value) -> String {
@@ -131,6 +138,14 @@ mod tests {
             assert!(!has_limit(format!("with: {with}")));
             assert!(!has_limit("node: { program: a }".into()));
         }
+    }
+
+    #[test]
+    fn transfer_is_inherited_only_with_the_nodes() {
+        let has_transfer =
+            |own| parse(&format!("extends: redis\n{own}")).unwrap().transfer.is_some();
+        assert!(has_transfer("name: a"));
+        assert!(!has_transfer("node: { program: a }"));
     }
 
     #[test]

@@ -1,16 +1,18 @@
 //! The built-in system files as 2852b448 had them, for the fingerprints of builds.
 //!
-//! These files have since changed only for searches, and start their nodes as before. So the
-//! campaigns and searches that were stored with them can be resumed.
+//! These files have since changed only for searches and transfers, and start their nodes as before.
+//! So the campaigns and searches that were stored with them can be resumed.
 
 use faultline_spec::shipped::BuiltIn;
 
-const RELEASED: [(&str, &str); 7] = [
+const RELEASED: [(&str, &str); 9] = [
     ("consul", include_str!("released/consul.txt")),
     ("etcd", include_str!("released/etcd.txt")),
     ("galera", include_str!("released/galera.txt")),
     ("mongodb", include_str!("released/mongodb.txt")),
     ("nomad", include_str!("released/nomad.txt")),
+    ("patroni", include_str!("released/patroni.txt")),
+    ("redis", include_str!("released/redis.txt")),
     ("seaweedfs", include_str!("released/seaweedfs.txt")),
     ("vault", include_str!("released/vault.txt")),
 ];
@@ -36,7 +38,10 @@ mod tests {
         let hash = |name| sha256(BuiltIn::find(name).unwrap().text.as_bytes())[..8].to_string();
         assert_eq!(
             RELEASED.map(|(name, _)| hash(name)),
-            ["c50dc946", "c59e14fa", "e352ed9e", "bbd6b1b5", "dc482cfe", "0b48af81", "ef32572f"]
+            [
+                "c50dc946", "7a96cfa7", "e352ed9e", "bbd6b1b5", "dc482cfe", "3e417852", "76e6bda7",
+                "0b48af81", "ef32572f"
+            ]
         );
     }
 

@@ -212,6 +212,26 @@ function rolesChart(view) {
   return paint;
 }
 
+/** Draws which node had the address `leader`, from each move to the next. */
+function addressChart(view) {
+  const { address, end } = view.recording;
+  const paint = (context) => {
+    address.forEach(([from, node], place) => {
+      const to = address[place + 1]?.[0] ?? end;
+      if (to < view.from || from > view.to) return;
+      const x = Math.max(view.x(from), LEFT);
+      const width = Math.max(Math.min(view.x(to), view.width - RIGHT) - x - 2, 1);
+      context.fillStyle = view.colours.leader;
+      context.fillRect(x, 2, width, ROW_HEIGHT - 4);
+      if (width < 8 + context.measureText(node).width) return;
+      context.fillStyle = view.colours.page;
+      context.fillText(node, x + 4, ROW_HEIGHT / 2);
+    });
+  };
+  paint.labels = (context) => drawName(context, view, "leader", ROW_HEIGHT / 2);
+  return paint;
+}
+
 /** Height of the row of a node, or of a number of disks, in pixels. */
 const ROW_HEIGHT = 18;
 

@@ -49,6 +49,8 @@ function addCharts(view, shown) {
   addChart(view, element("copies"), (recording.disks + 1) * ROW_HEIGHT, copiesChart(view, shown));
   element("with-roles").hidden = recording.roles.length === 0;
   addChart(view, element("roles"), recording.roles.length * ROW_HEIGHT, rolesChart(view));
+  element("with-address").hidden = recording.address.length === 0;
+  addChart(view, element("address"), ROW_HEIGHT, addressChart(view));
   const hasMessages = recording.messages.rows > 0;
   element("with-messages").hidden = !hasMessages;
   element("with-kinds").hidden = !hasMessages;

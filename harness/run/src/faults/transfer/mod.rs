@@ -1,5 +1,7 @@
 //! Leadership transfers. Evidence: who led before and after, and in which terms.
 
+mod by_system_file;
+
 use async_trait::async_trait;
 use checker::nemesis::FaultLine;
 use faultline_spec::plan::ClusterView;
@@ -17,7 +19,9 @@ use crate::observer::Leader;
 /// A leadership transfer.
 struct LeadershipTransfer {
     from: Leader,
-    to: (String, u64),
+    to: String,
+    /// The term of the new leader, if the system has terms.
+    term: Option<u64>,
 }
 
 #[async_trait]
@@ -30,6 +34,9 @@ impl Request for Transfer {
         view: &ClusterView<'_>,
         roles: &Roles,
     ) -> anyhow::Result<Injection> {
+        if let Some(system) = operator.system_file() {
+            return by_system_file::transfer(system, operator, &self.to, view, roles).await;
+        }
         let mut session = operator.session()?;
         let mut from = session.leader().await?;
         let voters = session.members().await?.voters;
@@ -41,12 +48,19 @@ impl Request for Transfer {
             from.node = other;
             from.term = term;
         }
-        let term = session.hand_over(&to).await?;
+        let term = Some(session.hand_over(&to).await?);
+        Ok(LeadershipTransfer { from, to, term }.injection(roles, FaultLine::default()))
+    }
+}
+
+impl LeadershipTransfer {
+    fn injection(self, roles: &Roles, evidence: FaultLine) -> Injection {
+        let Self { from, to, term } = &self;
         let action = format!("{} transfers its leadership to {to}", roles.describe(&from.node));
-        let evidence = FaultLine::default()
+        let evidence = evidence
             .detail("from", json!({ "node": from.node, "term": from.term }))
             .detail("to", json!({ "node": to, "term": term }));
-        Ok(Injection::new(action, evidence, LeadershipTransfer { from, to: (to, term) }))
+        Injection::new(action, evidence, self)
     }
 }
 
@@ -54,11 +68,15 @@ impl Request for Transfer {
 impl Injected for LeadershipTransfer {
     /// Says what was done. There is nothing to undo.
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
-        let Self { from: Leader { node: from, term: old, .. }, to: (to, term) } = *self;
-        let old = old.unwrap_or_default();
-        let effect = format!("{from} led in term {old}, {to} in term {term}");
+        let Self { from: Leader { node: from, term: old, .. }, to, term } = *self;
+        let (effective, effect) = match old.zip(term) {
+            Some((old, new)) => {
+                (new > old, format!("{from} led in term {old}, {to} in term {new}"))
+            }
+            None => (from != to, format!("{from} led before, and {to} afterwards")),
+        };
         Effect {
-            effective: term > old,
+            effective,
             healed: true,
             effect,
             evidence: FaultLine::default().detail("term", term),

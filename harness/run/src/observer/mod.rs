@@ -2,26 +2,23 @@
 //!
 //! The fault injector uses it to find the leader, the run to know when the cluster has settled.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod poll;
+
+use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use checker::nemesis::{NodeLine, Note};
-use checker::properties::roles::Role;
-use checker::properties::shard_leaders::ShardLeaders;
 use checker::sort::SharedSort;
-use faultline_base::recorder::{Line, Recorder};
-use faultline_systems::{KnownLeader, Monitor, Status, System};
-use serde_json::json;
+use faultline_base::recorder::Recorder;
+use faultline_systems::{KnownLeader, Status, System};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
-const POLL_PAUSE: Duration = Duration::from_millis(100);
-/// How long to wait for a response. The probes of a system file have their own timeouts.
-const POLL_LIMIT: Duration = Duration::from_millis(300);
-/// How long a search for the leader waits for all nodes: two such polls and the pause between them.
+use self::poll::{Elections, Poll};
+
+/// How long a search for the leader waits for all nodes: two polls and the pause between them.
 const ALL_NODES_LIMIT: Duration = Duration::from_millis(750);
 
 /// How often to look for a new leader. Reading a counter costs nothing.
@@ -137,6 +134,24 @@ pub(crate) struct Observer {
 impl Observer {
     /// Starts polling.
     pub(crate) fn start(system: &dyn System, names: &[String], recorder: &Arc<Recorder>) -> Self {
+        Self::polling(system, names, recorder, true)
+    }
+
+    /// Starts polling an unsharded system, and keeps the results out of the history.
+    pub(crate) fn start_unrecorded(
+        system: &dyn System,
+        names: &[String],
+        recorder: &Arc<Recorder>,
+    ) -> Self {
+        Self::polling(system, names, recorder, false)
+    }
+
+    fn polling(
+        system: &dyn System,
+        names: &[String],
+        recorder: &Arc<Recorder>,
+        is_recorded: bool,
+    ) -> Self {
         let bulletin =
             Arc::new(Bulletin { is_sharded: system.is_sharded(), ..Bulletin::default() });
         let elections = Arc::new(Elections::default());
@@ -144,7 +159,8 @@ impl Observer {
         for name in names {
             let poll = Poll {
                 node: name.clone(),
-                records_roles: system.has_leaders(),
+                records_roles: is_recorded && system.has_leaders(),
+                records_leaders: is_recorded,
                 monitor: system.monitor(name),
                 recorder: recorder.clone(),
                 bulletin: bulletin.clone(),
@@ -159,6 +175,37 @@ impl Observer {
     /// Returns the leader of the highest term, as nodes claim.
     pub(crate) fn leader(&self) -> Option<Leader> {
         leader(&self.bulletin.board())
+    }
+
+    /// Returns the latest leader that was seen, even if it leads no more.
+    pub(crate) fn last_leader(&self) -> Option<Leader> {
+        self.elections.newest()
+    }
+
+    /// Returns the leader, unless another node claims to lead too. An older term is no such claim.
+    pub(crate) fn sole_leader(&self) -> Option<Leader> {
+        sole_leader(&self.bulletin.board())
+    }
+
+    /// Waits until there is a sole leader other than this node. Returns None after the limit.
+    pub(crate) async fn find_sole_leader(
+        &self,
+        except: Option<&str>,
+        limit: Duration,
+    ) -> Option<Leader> {
+        let found = |board: &Board| sole_leader(board).filter(|it| Some(&*it.node) != except);
+        self.bulletin.find(limit, found).await
+    }
+
+    /// Waits until another node has succeeded a leader. Returns None after the limit.
+    pub(crate) async fn find_successor(
+        &self,
+        old: Option<&Leader>,
+        limit: Duration,
+    ) -> Option<Leader> {
+        let is_successor =
+            |new: &Leader| old.is_none_or(|it| new.node != it.node && new.succeeds(it));
+        self.bulletin.find(limit, |board| leader(board).filter(is_successor)).await
     }
 
     /// Returns all nodes whose latest status says that they lead, the newest last.
@@ -286,6 +333,13 @@ fn leader(board: &Board) -> Option<Leader> {
     newest(leaders(board))
 }
 
+fn sole_leader(board: &Board) -> Option<Leader> {
+    let newest = leader(board)?;
+    let is_deposed = |other: &Leader| other.term.is_some() && other.term < newest.term;
+    let has_rival = leaders(board).any(|other| other.node != newest.node && !is_deposed(&other));
+    if has_rival { None } else { Some(newest) }
+}
+
 fn leaders(board: &Board) -> impl Iterator<Item = Leader> {
     board.iter().filter_map(|(name, seen)| seen.leader(name))
 }
@@ -295,187 +349,28 @@ fn newest(leaders: impl Iterator<Item = Leader>) -> Option<Leader> {
     leaders.max_by_key(|leader| (leader.term, leader.since))
 }
 
-/// Polls one node.
-struct Poll {
-    node: String,
-    records_roles: bool,
-    monitor: Box<dyn Monitor>,
-    recorder: Arc<Recorder>,
-    bulletin: Arc<Bulletin>,
-    elections: Arc<Elections>,
-}
-
-impl Poll {
-    async fn run(mut self) {
-        let mut last_term = None;
-        let mut last_role = None;
-        loop {
-            let asked = self.recorder.now();
-            let poll_requested = self.bulletin.poll_requested.notified();
-            let status = self.monitor.status(POLL_LIMIT).await;
-            self.note_role(status.as_ref(), &mut last_role);
-            self.bulletin.update(|board| {
-                self.post(board, asked, status);
-                self.note_leaders(board, &mut last_term);
-            });
-            let _ = tokio::time::timeout(POLL_PAUSE, poll_requested).await;
-        }
-    }
-
-    /// Records the role of the node if it has changed. It helps to explain an outage.
-    fn note_role(&self, status: Option<&Status>, last_role: &mut Option<Role>) {
-        let role = match status {
-            None => Role::NoResponse,
-            Some(status) if status.leads => Role::Leader,
-            Some(status) if status.campaigns => Role::Candidate,
-            Some(_) => Role::NotLeader,
-        };
-        if self.records_roles && last_role.replace(role) != Some(role) {
-            let line = Line::note(Note::Role, NodeLine::default().role(role));
-            self.recorder.record(Line { node: Some(self.node.clone()), ..line });
-        }
-    }
-
-    /// Puts the result of a poll on the board. Records the leaders of shards if they have changed.
-    fn post(&self, board: &mut Board, asked: Duration, status: Option<Status>) {
-        let earlier = board.get(&self.node);
-        let mut leads_since = earlier.and_then(|seen| seen.leads_since);
-        let mut claimed = earlier.and_then(|seen| seen.claimed);
-        match &status {
-            Some(status) if status.leads => {
-                leads_since = Some(status.leads_since.or(leads_since).unwrap_or(asked));
-                claimed = Some(asked);
-            }
-            Some(_) => {
-                leads_since = None;
-                claimed = None;
-            }
-            // A node that does not respond has not reported that it leads no more.
-            None => {}
-        }
-        if self.leads_again(board, status.as_ref()) {
-            leads_since = Some(asked);
-        }
-
-        let earlier_leaders = self.bulletin.shard_leaders(board);
-        board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
-        if let Some(nodes) = self.bulletin.shard_leaders(board)
-            && Some(&nodes) != earlier_leaders.as_ref()
-        {
-            self.recorder.record(Line::nemesis(ShardLeaders::F, json!(nodes)));
-        }
-    }
-
-    /// Whether a node without terms claims to lead, and its successor has stepped down. It may
-    /// never have denied its own claim, for example because it was dead meanwhile.
-    fn leads_again(&self, board: &Board, status: Option<&Status>) -> bool {
-        let claims = |status: &Status| status.leads && status.term.is_none();
-        let has_stepped_down = |node: String| {
-            node != self.node && board.get(&node).is_some_and(|seen| seen.claimed.is_none())
-        };
-        !self.bulletin.is_sharded
-            && status.is_some_and(|it| claims(it) && it.leads_since.is_none())
-            && self.elections.newest_node().is_some_and(has_stepped_down)
-    }
-
-    /// Records a leader that was not seen before in the history, or whose term has decreased.
-    fn note_leaders(&self, board: &Board, last_term: &mut Option<u64>) {
-        // What a log says is recorded when it is printed.
-        let source = board[&self.node].status.as_ref().and_then(|status| status.source);
-        let records_polls = !self.bulletin.is_sharded && source != Some("log");
-        if records_polls && let Some(own) = board[&self.node].leader(&self.node) {
-            let is_new = self.elections.insert_seen(&own);
-            let has_regressed = own.term.is_some() && own.term < *last_term;
-            if is_new || has_regressed {
-                *last_term = own.term;
-                let mut value = own.term.map_or_else(|| json!({}), |term| json!({ "term": term }));
-                if let Some(source) = source {
-                    value["source"] = source.into();
-                }
-                let line = Line::nemesis("leader", value);
-                self.recorder.record(Line { node: Some(own.node), ..line });
-            }
-        }
-
-        if let Some(leader) = leader(board) {
-            self.elections.note(leader);
-        }
-    }
-}
-
-/// The elections that were seen.
-#[derive(Debug, Default)]
-struct Elections {
-    /// Every leader, by term and node.
-    seen: Mutex<BTreeSet<(Option<u64>, Duration, String)>>,
-    newest: Mutex<Option<Leader>>,
-    /// How often `newest` has changed.
-    count: AtomicU64,
-}
-
-impl Elections {
-    /// Remembers a leader. Returns whether it is seen for the first time.
-    fn insert_seen(&self, leader: &Leader) -> bool {
-        // In a system without terms, a node may lead again.
-        let since = if leader.term.is_some() { Duration::ZERO } else { leader.since };
-        let mut seen = self.seen.lock().expect("no thread panics while it holds the leaders");
-        seen.insert((leader.term, since, leader.node.clone()))
-    }
-
-    fn newest_node(&self) -> Option<String> {
-        let newest = self.newest.lock().expect("no thread panics while it holds the leaders");
-        newest.as_ref().map(|leader| leader.node.clone())
-    }
-
-    /// Counts a leader that succeeds all before it.
-    fn note(&self, leader: Leader) {
-        let mut newest = self.newest.lock().expect("no thread panics while it holds the leaders");
-        if newest.as_ref().is_none_or(|newest| leader.succeeds(newest)) {
-            *newest = Some(leader);
-            self.count.fetch_add(1, Ordering::Relaxed);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use checker::history::History;
-
     use super::*;
 
-    /// Leads each of these terms for one poll, and then signals that it has no more.
-    struct Terms(std::vec::IntoIter<u64>, Arc<Notify>);
-
-    #[async_trait::async_trait]
-    impl Monitor for Terms {
-        async fn status(&mut self, _: Duration) -> Option<Status> {
-            let Some(term) = self.0.next() else {
-                self.1.notify_one();
-                return None;
-            };
-            Some(Status { term: Some(term), leads: true, ..Status::default() })
+    /// Each claim is a node with its term.
+    fn sole_leader_of(claims: &[(&str, Option<u64>)]) -> Option<String> {
+        let mut board = Board::new();
+        for (second, (node, term)) in (0..).zip(claims) {
+            let status = Some(Status { leads: true, term: *term, ..Status::default() });
+            let asked = Duration::from_secs(second);
+            board
+                .insert(node.to_string(), Seen { asked, leads_since: None, claimed: None, status });
         }
+        sole_leader(&board).map(|leader| leader.node)
     }
 
-    #[tokio::test]
-    async fn polled_term_that_was_seen_before_is_recorded_if_it_is_a_decrease() {
-        let place = tempfile::tempdir().unwrap();
-        let done = Arc::new(Notify::new());
-        let path = place.path().join("history.jsonl");
-        let recorder = Arc::new(Recorder::create(&path).unwrap());
-        let poll = Poll {
-            node: "n1".into(),
-            records_roles: false,
-            monitor: Box::new(Terms(vec![1, 2, 2, 1, 1].into_iter(), done.clone())),
-            recorder: recorder.clone(),
-            bulletin: Arc::default(),
-            elections: Arc::default(),
-        };
-        tokio::spawn(poll.run());
-        done.notified().await;
-        recorder.finish();
-        let history = History::read(&path).unwrap();
-        let terms = history.nemesis().iter().filter_map(|line| line.value["term"].as_u64());
-        assert_eq!(Vec::from_iter(terms), [1, 2, 1]);
+    #[test]
+    fn only_a_newer_term_decides_between_two_claims() {
+        assert_eq!(sole_leader_of(&[]), None);
+        assert_eq!(sole_leader_of(&[("n1", None)]).unwrap(), "n1");
+        assert_eq!(sole_leader_of(&[("n1", None), ("n2", None)]), None);
+        assert_eq!(sole_leader_of(&[("n1", Some(3)), ("n2", Some(3))]), None);
+        assert_eq!(sole_leader_of(&[("n1", Some(4)), ("n2", Some(3))]).unwrap(), "n1");
     }
 }

@@ -113,7 +113,7 @@ fn application_that_has_followed_the_leader_is_not_blamed_for_a_later_failure() 
         "ask(old, 'PUT', '/a')",
         TRANSFER,
         "assert ask(old, 'PUT', '/a') == (403, 'n1')",
-        "assert ask(connect(), 'PUT', '/a') == (200, 'n2')",
+        "assert ask(connect(), 'PUT', '/other') == (200, 'n2')",
         "exit(7)",
     ];
     assert!(!with(&place, &test, 1, &["exit code 7"]).contains("did not recover"));
@@ -180,6 +180,7 @@ fn system_without_a_probe_or_a_transfer_is_told_what_to_add() {
     };
     let advice = ["add `leader` to the system file"];
     check(&place, &["up", "system.yaml", "--publish", "leader:8000"], 2, &advice);
+    with(&place, &["socket.gethostbyname('leader')"], 1, &advice);
     with(
         &place,
         &["assert faultline('fault', '--wait-for-failover', 'kill: n1') == 2"],
@@ -190,6 +191,15 @@ fn system_without_a_probe_or_a_transfer_is_told_what_to_add() {
     place.file("system.yaml", system().split_once("transfer:").unwrap().0);
     let test = ["assert faultline('fault', 'transfer: follower') == 2"];
     with(&place, &test, 0, &["add `transfer` to the system file"]);
+}
+
+#[test]
+fn role_named_leader_keeps_its_published_ports() {
+    let roles = format!("roles: {{ leader: {{ count: 1, node: {NODE} }} }}\n");
+    let Some(place) = place(&(roles + "ready: { tcp: { port: 8000 } }\n")) else { return };
+    let up = ["up", "system.yaml", "--publish", "leader:8000", "--json"];
+    check(&place, &up, 0, &[r#""ports":{"8000":"#, r#""leader_ports":{}"#]);
+    check(&place, &["down"], 0, &[]);
 }
 
 /// Returns the name of the node that a new connection reaches.

@@ -74,25 +74,36 @@ transfer:
     - sh
     - -c
     - |
-      old() { "$0" -h {{ node.address }} "$@"; }
-      new() { "$0" -h {{ successor.address }} "$@"; }
+      ask() { timeout 2 "$0" -h "$@"; }
+      old() { ask {{ node.address }} "$@"; }
+      new() { ask {{ successor.address }} "$@"; }
       sentinel() { old -p 26379 SENTINEL "$@"; }
-      await() { for _ in $(seq 110); do "$1" && return; sleep 0.1; done; echo "not $1"; false; }
-      preferred() { awk 'key == "ip" { ip = $0 } key == "slave-priority" && $0 == 1 { print ip } { key = $0 }'; }
-      is_preferred() { [ "$(sentinel REPLICAS main | preferred)" = {{ successor.address }} ]; }
+      await() {
+        end=$(($(date +%s) + $1))
+        until "$2"; do [ "$(date +%s)" -lt $end ] || { echo "not $2"; return 1; }; sleep 0.1; done
+      }
+      preferred() {
+        sentinel REPLICAS main |
+          awk 'key == "ip" { ip = $0 } key == "slave-priority" && $0 == 1 { print ip } { key = $0 }'
+      }
+      is_preferred() { [ "$(preferred)" = {{ successor.address }} ]; }
       is_master() { new ROLE | grep -qx master; }
       is_sentinel_idle() { ! sentinel MASTER main | grep -q failover_in_progress; }
 
-      new CONFIG SET replica-priority 1 | grep -qx OK || exit 1
+      new ROLE | grep -qx connected || { echo "it is no connected replica"; exit 1; }
+      for other in $(preferred); do ask "$other" CONFIG SET replica-priority 100; done >/dev/null
+      new CONFIG SET replica-priority 1 >/dev/null
       sentinel DEBUG info-period 100 >/dev/null   # or else it learns the priority only after 10 s
-      await is_preferred && reply=ready
+      await 11 is_preferred && is_known=yes
       sentinel DEBUG info-period 10000 >/dev/null
-      [ "$reply" ] && reply=$(old FAILOVER TO {{ successor.address }} 6379 TIMEOUT 5000)
-      [ "$reply" = OK ] && await is_master && has_moved=yes
+      [ "$is_known" ] && old FAILOVER TO {{ successor.address }} 6379 TIMEOUT 3000 &&
+        await 5 is_master && has_moved=yes
       new CONFIG SET replica-priority 100 >/dev/null
-      [ "$has_moved" ] && old CONFIG REWRITE && sentinel FAILOVER main && await is_sentinel_idle
-      echo "$reply"
-      [ "$reply" = OK ]
+      [ "$has_moved" ] || exit 1
+      sentinel FAILOVER main
+      old CONFIG REWRITE
+      await 5 is_sentinel_idle
+      exit 0
     - "{{ with.name }}-cli"
 
 clients:

@@ -131,7 +131,7 @@ impl<'a> Stalls<'a> {
         let mut total = 0;
         for part in self.parts(stall, &tried) {
             if counts(&self.roles(part.start), &tried, part.start) {
-                total += part.end - part.start - self.timeline.paused(self.selection, &part);
+                total += self.timeline.part(self.selection, &stall.gap, &part).length();
             }
         }
         total

@@ -153,11 +153,13 @@ impl<'a> Timeline<'a> {
         self.history.events().checked_sub(1).map_or(0, |last| self.history.time(last))
     }
 
-    /// Returns until when operations of any kind only failed, from a time on.
+    /// Returns until when operations of any kind only failed, from a time on. In the final reads,
+    /// the clients are not free to send every kind.
     fn end_of_failures(&self, from: u64) -> u64 {
+        let until = self.history.phase("final-reads").map_or(u64::MAX, |line| line.time);
         let first = self.events.partition_point(|(event, _)| self.time_of(*event) <= from);
         let mut end = from;
-        for step in self.steps(&self.events[first..]) {
+        for step in self.steps(&self.events[first..]).take_while(|step| step.time <= until) {
             match step.change {
                 Change::Completion { is_success: true } => break,
                 Change::Completion { is_success: false } => end = step.time,

@@ -1,8 +1,8 @@
 //! Finds the requests that an application still sends to a former leader.
 //!
-//! For example, a pool keeps its connections after a failover, and each `SET` gets `READONLY`. A
-//! kind of request is *stale* if its latest attempt got an error from a former leader. An error that
-//! it also got before the first fault does not count, such as that of a probe on a replica.
+//! For example, a pool keeps its connections after a failover, and each `SET` gets `READONLY`. Such
+//! requests are *stale* until the leader accepts one of their kind, or any write of that client. An
+//! error that they also got before the first fault does not count, such as that of a probe.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
@@ -35,6 +35,9 @@ pub(crate) struct Response<'a> {
 #[derive(Debug)]
 pub(crate) struct StaleRequests {
     address: Arc<LeaderAddress>,
+    has_commands: bool,
+    /// What was sent before the first command. A probe says nothing about the application.
+    probes: BTreeSet<Kind>,
     /// The errors from before the first fault.
     usual: BTreeSet<(Kind, String)>,
     stale: BTreeMap<Kind, (Refusal, Attempts)>,
@@ -58,28 +61,36 @@ struct Attempts {
 
 impl StaleRequests {
     pub(crate) fn new(address: Arc<LeaderAddress>) -> Self {
-        Self { address, usual: BTreeSet::new(), stale: BTreeMap::new() }
+        Self {
+            address,
+            has_commands: false,
+            probes: BTreeSet::new(),
+            usual: BTreeSet::new(),
+            stale: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn note_first_command(&mut self) {
+        self.has_commands = true;
     }
 
     pub(crate) fn add(&mut self, response: Response<'_>) {
-        let Response { connection, opened, request, error } = response;
-        let (server, client) = connection.link;
-        let is_of_application = client == CLIENTS || self.address.is_application(client);
-        if !is_of_application || error.is_none() && self.stale.is_empty() {
+        let (server, client) = response.connection.link;
+        if client != CLIENTS && !self.address.is_application(client) {
             return;
         }
+        let names = response.request.kinds.iter().map(|kind| kind.name.clone());
+        let kind = (client.clone(), Vec::from_iter(names));
+        if !self.has_commands && client == CLIENTS && self.probes.len() < KINDS_MAX {
+            self.probes.insert(kind.clone());
+        }
 
-        let kind = (client.clone(), request.kinds.iter().map(|it| it.name.clone()).collect());
-        let earlier = self.stale.remove(&kind);
-        let Some(refusal) = error.and_then(|error| self.refusal(&kind, server, error)) else {
-            return;
-        };
-        let earlier = earlier.filter(|(same, _)| *same == refusal);
-        let mut attempts = earlier.map(|(_, attempts)| attempts).unwrap_or_default();
-        attempts.requests += 1;
-        attempts.connections.insert(connection.ends, opened);
-        if self.stale.len() < KINDS_MAX {
-            self.stale.insert(kind, (refusal, attempts));
+        match response.error.clone() {
+            Some(error) => self.add_error(kind, error, &response),
+            None if self.address.node().as_ref() == Some(server) => {
+                self.add_success_of_leader(&kind, response.request);
+            }
+            None => {}
         }
     }
 
@@ -101,6 +112,28 @@ impl StaleRequests {
             requests: total.requests,
             error: refusal.error.clone(),
         })
+    }
+
+    fn add_success_of_leader(&mut self, kind: &Kind, request: &Request) {
+        self.stale.remove(kind);
+        let may_write = !request.kinds.is_empty() && !request.is_read();
+        if may_write && !self.probes.contains(kind) {
+            self.stale.retain(|(client, _), _| *client != kind.0);
+        }
+    }
+
+    fn add_error(&mut self, kind: Kind, error: String, response: &Response<'_>) {
+        let Response { connection, opened, .. } = *response;
+        let (server, _) = connection.link;
+        let earlier = self.stale.remove(&kind);
+        let Some(refusal) = self.refusal(&kind, server, error) else { return };
+        let earlier = earlier.filter(|(same, _)| *same == refusal);
+        let mut attempts = earlier.map(|(_, attempts)| attempts).unwrap_or_default();
+        attempts.requests += 1;
+        attempts.connections.insert(connection.ends, opened);
+        if self.stale.len() < KINDS_MAX {
+            self.stale.insert(kind, (refusal, attempts));
+        }
     }
 
     /// Returns an error as a refusal, if it is unusual and comes from a former leader.

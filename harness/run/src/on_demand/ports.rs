@@ -17,7 +17,7 @@ use faultline_systems::system_file::file::SystemFile;
 use crate::cluster::Hosts;
 use crate::leader_address::LeaderAddress;
 
-/// The name of the ports that follow the leader. No node or role can have it.
+/// The name of the ports that follow the leader. No node can have it.
 pub(super) const LEADER: &str = "leader";
 
 /// A value of `--publish`.
@@ -38,10 +38,11 @@ impl Publication {
         let is_relayed = system.links != Some(LinkKind::Proxy) || file.ports().contains(&self.port);
         ensure!(is_relayed, "with `links: proxy`, the system file must list it in `ports`");
         let Some(name) = &self.of else { return Ok(layout.nodes) };
-        if name == LEADER {
+        if name == LEADER && layout.role(name).is_none() {
             file.require_one_leader().map_err(anyhow::Error::msg)?;
+            return Ok(vec![LEADER.into()]);
         }
-        if name == LEADER || layout.nodes.contains(name) {
+        if layout.nodes.contains(name) {
             return Ok(vec![name.clone()]);
         }
         ensure!(

@@ -10,21 +10,28 @@ use serde_json::json;
 use super::test_bed::TestBed;
 
 impl TestBed {
-    /// Gives the address to the leader that the run has just found, before anything connects.
-    pub(super) fn update_leader_address(&self) {
+    /// Gives the address to the leader that the run has just found, before any command connects.
+    pub(super) fn prepare_leader_address(&self) {
         if let Some(address) = &self.leader_address {
             address.update(&self.observer);
         }
+        self.requests.note_first_command();
     }
 
-    /// Starts to look for test commands that stay with a former leader.
-    pub(super) fn watch_former_leaders(&self) {
-        if let Some(address) = self.leader_address.as_ref().filter(|_| self.suite.is_some()) {
-            self.requests.watch_former_leaders(address.clone());
+    /// Says what the system file lacks, if a command may have failed to resolve `leader`. The
+    /// lookup itself cannot be seen.
+    pub(super) fn explain_missing_address(&self) {
+        let Some(system) = self.system.system_file() else { return };
+        let Err(why) = system.file().require_one_leader() else { return };
+        if self.suite.as_ref().is_some_and(|suite| suite.has_failure_with_word("leader")) {
+            err!(
+                "faultline: the host name `leader` does not resolve here: {}",
+                sanitize::line(&why)
+            );
         }
     }
 
-    /// Records them, if the system itself has a leader again.
+    /// Records the connections that stay with a former leader, if another node leads.
     pub(super) fn record_stale_connections(&self, workload: &Workload) {
         let Some(leader) = self.observer.sole_leader() else { return };
         let Some(stale) = self.requests.stale_connections(&leader.node) else { return };

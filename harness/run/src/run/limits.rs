@@ -62,8 +62,8 @@ fn system_file_allowance(workload: &Workload) -> Duration {
         + operator.unwrap_or_default()
         + file.setup_limit(&workload.system.layout())
         + faults * file.hooks_limit()
-        // A transfer may go away and back, each time with a request and a wait.
-        + 4 * file.transfer_limit().unwrap_or_default()
+        // A transfer may try each node, with two requests, and then wait for the new leader.
+        + faults * 2 * nodes * file.transfer_limit().unwrap_or_default()
         + 3 * digests
 }
 

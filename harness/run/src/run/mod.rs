@@ -152,6 +152,7 @@ impl Run<'_> {
 
         // An error waits until the nodes have stopped.
         let mut outcome = self.exercise(&mut bed, schedule, &history.stop).await;
+        bed.explain_missing_address();
         if outcome.is_ok() {
             outcome = bed.system.check_port_conflicts().map_err(anyhow::Error::msg);
         }
@@ -182,7 +183,7 @@ impl Run<'_> {
 
         // Settle. A cluster that never gets ready is no error of the harness: the checks report it.
         let has_settled = !stop.is_cancelled() && bed.settle(workload, stop).await;
-        bed.update_leader_address();
+        bed.prepare_leader_address();
         if !has_settled || !bed.set_up(workload).await? {
             return Ok(());
         }

@@ -115,6 +115,9 @@ impl TestBed {
 
         let waiting = options.progress.then(|| show_start(system.clone()));
         let leader_address = LeaderAddress::of(&*system, &names, recorder);
+        if let Some(address) = leader_address.as_ref().filter(|_| system.suite().is_some()) {
+            requests.watch_former_leaders(address.clone());
+        }
         let early = leader_address.as_ref().and_then(|it| EarlyWatch::start(it, &*system, &names));
         start_nodes(&mut cluster, early, stop).await?;
         drop(waiting);
@@ -155,8 +158,6 @@ impl TestBed {
             behind_since: None,
             server: None,
         };
-
-        bed.watch_former_leaders();
 
         // Test commands can request faults, and so can the user of a held cluster.
         let takes_requests = bed.suite.is_some() || options.hold;

@@ -93,6 +93,11 @@ impl RequestWatch {
         self.state().stale = Some(StaleRequests::new(address));
     }
 
+    /// Notes that the requests so far were not those of an application.
+    pub(crate) fn note_first_command(&self) {
+        self.state().stale.iter_mut().for_each(StaleRequests::note_first_command);
+    }
+
     /// Returns the connections that still go to a predecessor of this leader.
     pub(crate) fn stale_connections(&self, leader: &str) -> Option<StaleConnections> {
         self.state().stale.as_ref()?.summary(leader)

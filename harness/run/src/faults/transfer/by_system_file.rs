@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use checker::nemesis::FaultLine;
 use faultline_spec::plan::ClusterView;
 use faultline_spec::workload::{Target, duration_words};
 use faultline_systems::HookFailure;
 use faultline_systems::system_file::SystemFromFile;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::super::hook::{HookError, PossibleFault, failed_hook};
 use super::super::injection::Injection;
@@ -102,10 +102,13 @@ impl Handover<'_> {
                     }
                 }
             }
-            if Instant::now() >= deadline {
-                bail!("{} refused the transfer {}", from.node, refusals.join("; and "));
+            let why = format!("{} refused the transfer {}", from.node, refusals.join("; and "));
+            // `when` may be wrong, or another fault may have caused an election.
+            if let Some(new) = self.operator.observer.find_successor(Some(from), RETRY_PAUSE).await
+            {
+                bail!(self.possible_fault(from, format!("{why}; but {} leads now", new.node)));
             }
-            sleep(RETRY_PAUSE).await;
+            ensure!(Instant::now() < deadline, why);
         }
     }
 

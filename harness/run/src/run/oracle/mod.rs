@@ -53,6 +53,18 @@ fn limits_on_outages_agree_with_the_script_of_the_server() {
     }
 }
 
+/// In the first two, a request that a success has overtaken fails during the outage. In the others,
+/// the clients are stuck in one kind of request, and never try the other again.
+#[test]
+fn rare_scripts_agree_with_the_limit_on_one_kind() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut findings = Findings::default();
+    for seed in [36_453, 49_057, 48_567, 49_455] {
+        findings.test(seed, directory.path());
+    }
+    assert_eq!(findings.failures, BTreeMap::new());
+}
+
 impl Findings {
     fn test(&mut self, seed: u64, directory: &Path) {
         let script = Script::random(seed);

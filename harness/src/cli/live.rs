@@ -55,7 +55,7 @@ pub(super) struct FaultArguments {
     /// Let the run pass even if this fault has no effect
     #[arg(long)]
     allow_no_effect: bool,
-    /// Return only when another node leads, and fail if none does within this time
+    /// Return only when another node leads, and fail if none does within this time [default: 1m]
     #[arg(long, value_name = "TIME", value_parser = duration, num_args = 0..=1)]
     #[arg(require_equals = true, default_missing_value = "1m")]
     wait_for_failover: Option<Duration>,

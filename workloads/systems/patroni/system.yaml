@@ -114,9 +114,10 @@ ready:
       and (not with.synchronous or 'sync_standby' in body.members | map(attribute='role'))))
   within: 60s
 
+# A replica that has won the leader lock responds with 200 before PostgreSQL is promoted.
 leader:
   http: { url: "http://{{ node.address }}:8008/primary" }
-  leads: status == 200
+  leads: status == 200 and body.role != 'replica'
 
 # A switchover. In synchronous mode, Patroni refuses every successor but the synchronous replica.
 # It responds with 503 if it has accepted the request, but has not seen the result in time.

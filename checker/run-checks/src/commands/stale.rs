@@ -40,14 +40,15 @@ impl StaleConnections {
 impl fmt::Display for StaleConnections {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let their = if self.stayed + self.opened == 1 { "its" } else { "their" };
+        let requests =
+            if self.requests == 1 { "request".into() } else { counted(self.requests, "request") };
         let code = if self.error.starts_with(char::is_numeric) { "the code " } else { "" };
         write!(
             f,
-            "the application did not recover: {}, which has not led since {}; {their} {} got \
+            "the application did not recover: {}, which has not led since {}; {their} {requests} got \
              {code}{}",
             self.connections(),
             seconds(self.since),
-            counted(self.requests, "request"),
             printable(&self.error)
         )
     }

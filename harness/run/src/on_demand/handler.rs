@@ -97,6 +97,10 @@ impl Handler {
     async fn inject(self: &Arc<Self>, request: FaultRequest) -> Result<FaultSummary, Refusal> {
         let FaultRequest { yaml, execution, lasts, allows_no_effect, .. } = request;
         let fault = self.parse(&yaml).map_err(Refusal::Invalid)?;
+        // A failover of a database is over when it has happened, and needs no heal.
+        let is_failover =
+            matches!(fault, Fault::Transfer(_)) && self.system.system_file().is_some();
+        let lasts = lasts.or(is_failover.then_some(Duration::ZERO));
         let is_optional = allows_no_effect || self.workload.allows_requests_without_effect();
         let begun = self.requests.begin(fault, is_optional).await;
         if let (Some(time), Some(Ok(fault))) = (lasts, &begun) {

@@ -23,7 +23,7 @@ impl TestBed {
     pub(super) fn explain_missing_address(&self) {
         let Some(system) = self.system.system_file() else { return };
         let Err(why) = system.file().require_one_leader() else { return };
-        if self.suite.as_ref().is_some_and(|suite| suite.has_failure_with_word("leader")) {
+        if self.suite.as_ref().is_some_and(|suite| suite.has_failure_about_leader()) {
             err!(
                 "faultline: the host name `leader` does not resolve here: {}",
                 sanitize::line(&why)

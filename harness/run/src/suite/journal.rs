@@ -28,6 +28,8 @@ pub(super) struct Journal {
     pub(super) executions: Vec<Execution>,
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
+    /// Whether a failed command had the word `leader` in its arguments or its output.
+    pub(super) has_failure_about_leader: bool,
     pub(super) requesters: Requesters,
     /// The commands that have matched `ok_output`, so that it applies to them.
     matching: BTreeSet<String>,
@@ -47,6 +49,7 @@ impl Journal {
         Self {
             executions: Vec::new(),
             had_leftovers: false,
+            has_failure_about_leader: false,
             requesters: Requesters::default(),
             matching: BTreeSet::new(),
             recorder,
@@ -84,6 +87,7 @@ impl Journal {
         if execution.end != End::Ok {
             execution.error = error_line(&execution.output).chars().take(ERROR_MAX).collect();
         }
+        self.has_failure_about_leader |= execution.end == End::Failed && names_leader(&execution);
         if execution.has_ok_output {
             self.matching.insert(execution.command.clone());
         }
@@ -175,4 +179,9 @@ impl Journal {
             self.log.write_at(*times.next().unwrap_or(&end), line.as_bytes());
         }
     }
+}
+
+fn names_leader(execution: &Execution) -> bool {
+    let texts = [&execution.command, &execution.output].into_iter();
+    texts.flat_map(|text| text.split(|c: char| !c.is_alphanumeric())).any(|word| word == "leader")
 }

@@ -252,12 +252,9 @@ impl SuiteRunner {
         self.suite.sdk.violated()
     }
 
-    /// Whether a command has failed that has this word in its arguments or its output.
-    pub(crate) fn has_failure_with_word(&self, word: &str) -> bool {
-        let journal = self.journal();
-        let failures = journal.executions.iter().filter(|it| it.end == End::Failed);
-        let texts = failures.flat_map(|it| [&it.command, &it.output]);
-        texts.flat_map(|text| text.split(|c: char| !c.is_alphanumeric())).any(|it| it == word)
+    /// Whether a failed command may have used the host name `leader`.
+    pub(crate) fn has_failure_about_leader(&self) -> bool {
+        self.journal().has_failure_about_leader
     }
 
     /// Whether a driver has to succeed after the heal. A singleton does not start again, and a

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, bail};
 use checker::nemesis::FaultLine;
 use faultline_spec::plan::ClusterView;
 use faultline_spec::workload::{Target, duration_words};
@@ -55,6 +55,9 @@ pub(super) async fn transfer(
         return Ok(handover.injection(from, to));
     }
     successors.retain(|node| *node != from.node);
+    if let Some(node) = successors.iter().find(|node| !view.running.contains(node)) {
+        bail!("{node} is not running");
+    }
     let to = handover.hand_over(&from, &successors).await?;
     Ok(handover.injection(from, to))
 }
@@ -102,28 +105,39 @@ impl Handover<'_> {
                     }
                 }
             }
-            let why = format!("{} refused the transfer {}", from.node, refusals.join("; and "));
+            let why = refusals.join("; ");
             // `when` may be wrong, or another fault may have caused an election.
             if let Some(new) = self.operator.observer.find_successor(Some(from), RETRY_PAUSE).await
             {
                 bail!(self.possible_fault(from, format!("{why}; but {} leads now", new.node)));
             }
-            ensure!(Instant::now() < deadline, why);
+            if Instant::now() >= deadline {
+                bail!(failure(from, &why));
+            }
         }
     }
 
     fn injection(&self, from: Leader, to: Leader) -> Injection {
         let evidence = FaultLine::default().began_ns(self.began);
-        LeadershipTransfer { from, to: to.node, term: to.term }.injection(self.roles, evidence)
+        let observer = &self.operator.observer;
+        let still_claims = observer.leaders().iter().any(|leader| leader.node == from.node);
+        let is_disputed = still_claims && observer.sole_leader().is_none();
+        let transfer = LeadershipTransfer { from, to: to.node, term: to.term, is_disputed };
+        transfer.injection(self.roles, evidence)
     }
 
     /// The system may have begun the transfer, so the history needs the fault even so.
     fn possible_fault(&self, from: &Leader, why: String) -> HookError {
         let action = format!("{} is asked for a transfer", self.roles.describe(&from.node));
-        HookError {
-            message: format!("transfer from {}: {why}", from.node),
-            hook: failed_hook("`transfer`", &from.node, &why),
-            possible: Some(PossibleFault { action, began: self.began }),
-        }
+        let possible = Some(PossibleFault { action, began: self.began });
+        HookError { possible, ..failure(from, &why) }
+    }
+}
+
+fn failure(from: &Leader, why: &str) -> HookError {
+    HookError {
+        message: format!("the transfer from {} failed: {why}", from.node),
+        hook: failed_hook("`transfer`", &from.node, why),
+        possible: None,
     }
 }

@@ -22,6 +22,8 @@ struct LeadershipTransfer {
     to: String,
     /// The term of the new leader, if the system has terms.
     term: Option<u64>,
+    /// Whether the old leader went on claiming to lead.
+    is_disputed: bool,
 }
 
 #[async_trait]
@@ -49,14 +51,17 @@ impl Request for Transfer {
             from.term = term;
         }
         let term = Some(session.hand_over(&to).await?);
-        Ok(LeadershipTransfer { from, to, term }.injection(roles, FaultLine::default()))
+        let transfer = LeadershipTransfer { from, to, term, is_disputed: false };
+        Ok(transfer.injection(roles, FaultLine::default()))
     }
 }
 
 impl LeadershipTransfer {
     fn injection(self, roles: &Roles, evidence: FaultLine) -> Injection {
-        let Self { from, to, term } = &self;
-        let action = format!("{} transfers its leadership to {to}", roles.describe(&from.node));
+        let Self { from, to, term, is_disputed } = &self;
+        let dispute = if *is_disputed { ", but still claims to lead" } else { "" };
+        let old = roles.describe(&from.node);
+        let action = format!("{old} transfers its leadership to {to}{dispute}");
         let evidence = evidence
             .detail("from", json!({ "node": from.node, "term": from.term }))
             .detail("to", json!({ "node": to, "term": term }));
@@ -68,7 +73,7 @@ impl LeadershipTransfer {
 impl Injected for LeadershipTransfer {
     /// Says what was done. There is nothing to undo.
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
-        let Self { from: Leader { node: from, term: old, .. }, to, term } = *self;
+        let Self { from: Leader { node: from, term: old, .. }, to, term, .. } = *self;
         let (effective, effect) = match old.zip(term) {
             Some((old, new)) => {
                 (new > old, format!("{from} led in term {old}, {to} in term {new}"))

@@ -1,6 +1,6 @@
 //! The built-in system files as 2852b448 had them, for the fingerprints of builds.
 //!
-//! These files have since changed only for searches and transfers, and start their nodes as before.
+//! These files have since changed only for searches and failovers, and start their nodes as before.
 //! So the campaigns and searches that were stored with them can be resumed.
 
 use faultline_spec::shipped::BuiltIn;
@@ -39,7 +39,7 @@ mod tests {
         assert_eq!(
             RELEASED.map(|(name, _)| hash(name)),
             [
-                "c50dc946", "7a96cfa7", "e352ed9e", "bbd6b1b5", "dc482cfe", "3e417852", "f44584c1",
+                "c50dc946", "7a96cfa7", "e352ed9e", "bbd6b1b5", "dc482cfe", "8579e936", "f44584c1",
                 "0b48af81", "ef32572f"
             ]
         );

@@ -80,7 +80,7 @@ transfer:
       sentinel() { old -p 26379 SENTINEL "$@"; }
       await() {
         end=$(($(date +%s) + $1))
-        until "$2"; do [ "$(date +%s)" -lt $end ] || { echo "not $2"; return 1; }; sleep 0.1; done
+        until "$2"; do [ "$(date +%s)" -lt $end ] || { echo "$3"; return 1; }; sleep 0.1; done
       }
       preferred() {
         sentinel REPLICAS main |
@@ -90,19 +90,20 @@ transfer:
       is_master() { new ROLE | grep -qx master; }
       is_sentinel_idle() { ! sentinel MASTER main | grep -q failover_in_progress; }
 
-      new ROLE | grep -qx connected || { echo "it is no connected replica"; exit 1; }
+      old INFO replication | grep -qF "ip={{ successor.address }},port=6379,state=online" ||
+        { echo "the successor is no replica of the leader"; exit 1; }
       for other in $(preferred); do ask "$other" CONFIG SET replica-priority 100; done >/dev/null
       new CONFIG SET replica-priority 1 >/dev/null
       sentinel DEBUG info-period 100 >/dev/null   # or else it learns the priority only after 10 s
-      await 11 is_preferred && is_known=yes
+      await 11 is_preferred "Sentinel does not reach the successor" && is_known=yes
       sentinel DEBUG info-period 10000 >/dev/null
       [ "$is_known" ] && old FAILOVER TO {{ successor.address }} 6379 TIMEOUT 3000 &&
-        await 5 is_master && has_moved=yes
+        await 5 is_master "the successor has not become the master" && has_moved=yes
       new CONFIG SET replica-priority 100 >/dev/null
       [ "$has_moved" ] || exit 1
       sentinel FAILOVER main
       old CONFIG REWRITE
-      await 5 is_sentinel_idle
+      await 5 is_sentinel_idle "Sentinel has not finished"
       exit 0
     - "{{ with.name }}-cli"
 

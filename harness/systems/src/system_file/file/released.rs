@@ -39,7 +39,7 @@ mod tests {
         assert_eq!(
             RELEASED.map(|(name, _)| hash(name)),
             [
-                "c50dc946", "7a96cfa7", "e352ed9e", "bbd6b1b5", "dc482cfe", "8579e936", "f44584c1",
+                "c50dc946", "7a96cfa7", "e352ed9e", "bbd6b1b5", "dc482cfe", "8579e936", "e8eba276",
                 "0b48af81", "ef32572f"
             ]
         );

@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use checker_base::history::NEVER;
 
-use super::{Change, Step, Timeline};
+use super::{Change, Selection, Step, Timeline};
 use crate::pauses::paused;
 
 /// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
@@ -118,12 +118,14 @@ impl<'a> GapTracker<'a> {
         }
     }
 
-    pub(super) fn finish(mut self, timeline: &Timeline<'_>) -> Gaps {
+    pub(super) fn finish(mut self, timeline: &Timeline<'_>, selection: Selection<'_>) -> Gaps {
+        // Clients may be stuck in other requests, and so not try these again. The failures of
+        // other nodes say nothing about one node.
+        let may_be_stuck = self.has_attempt && !matches!(selection, Selection::Node(_));
         let end = match self.idle {
             Some((from, u64::MAX)) => from,
             _ if !timeline.is_of_run => timeline.end(),
-            // Clients may be stuck in other requests, and so not try these again.
-            _ if self.has_attempt => timeline.end_of_failures(self.waited_until),
+            _ if may_be_stuck => timeline.end_of_failures(self.waited_until),
             _ => self.waited_until,
         };
         self.close(end.min(timeline.end()), None);

@@ -87,7 +87,7 @@ impl<'a> Timeline<'a> {
         for step in self.steps(&self.events).filter(|it| self.includes(selection, &it.operation)) {
             tracker.add(&step);
         }
-        tracker.finish(self)
+        tracker.finish(self, selection)
     }
 
     /// Returns the gaps of each group of operations, such as those of each node. `plan` returns the
@@ -100,13 +100,14 @@ impl<'a> Timeline<'a> {
         let mut trackers = BTreeMap::new();
         for step in self.steps(&self.events) {
             let Some(group) = group(&step.operation) else { continue };
-            let tracker = trackers.entry(group).or_insert_with(|| {
+            let (_, tracker) = trackers.entry(group).or_insert_with(|| {
                 let (selection, longer_than) = plan(group, &step.operation);
-                GapTracker::new(self.pauses(selection), longer_than)
+                (selection, GapTracker::new(self.pauses(selection), longer_than))
             });
             tracker.add(&step);
         }
-        trackers.into_iter().map(|(group, tracker)| (group, tracker.finish(self))).collect()
+        let trackers = trackers.into_iter();
+        trackers.map(|(group, (selection, it))| (group, it.finish(self, selection))).collect()
     }
 
     /// Returns what became of the requests of some operations.
@@ -153,13 +154,11 @@ impl<'a> Timeline<'a> {
         self.history.events().checked_sub(1).map_or(0, |last| self.history.time(last))
     }
 
-    /// Returns until when operations of any kind only failed, from a time on. In the final reads,
-    /// the clients are not free to send every kind.
+    /// Returns until when operations of any kind only failed, from a time on.
     fn end_of_failures(&self, from: u64) -> u64 {
-        let until = self.history.phase("final-reads").map_or(u64::MAX, |line| line.time);
         let first = self.events.partition_point(|(event, _)| self.time_of(*event) <= from);
         let mut end = from;
-        for step in self.steps(&self.events[first..]).take_while(|step| step.time <= until) {
+        for step in self.steps(&self.events[first..]) {
             match step.change {
                 Change::Completion { is_success: true } => break,
                 Change::Completion { is_success: false } => end = step.time,

@@ -59,7 +59,7 @@ impl Timeline<'_> {
 
         let waits = self.waits_among(selection, self.places_around(outage));
         let waits = waits.filter(|(operation, _)| !is_error_response(operation));
-        let of_others = others.finish(self).long;
+        let of_others = others.finish(self, Selection::All).long;
         let all = of_others.iter().map(Gap::time).chain(waits.map(|(_, time)| time));
         let parts = all.map(|time| time.start.max(outage.start)..time.end.min(outage.end));
         united(parts.filter(|part| !part.is_empty()))

@@ -70,7 +70,7 @@ fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() 
     assert_eq!(
         kinds(&subject, &learned(&[])),
         "clock connections damage disk hook kill limit messages packets partition pause \
-         power_loss replace responses rest restart starve terminate"
+         power_loss replace responses rest restart starve terminate transfer"
     );
     subject
         .omitted
@@ -78,7 +78,7 @@ fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() 
     assert_eq!(
         kinds(&subject, &learned(&["clock"])),
         "clock connections damage messages packets partition power_loss replace responses rest \
-         terminate"
+         terminate transfer"
     );
     let skews =
         |state| generated(&subject, &state).iter().filter(|it| it.needs.has("clock")).count();

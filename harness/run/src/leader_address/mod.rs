@@ -90,9 +90,8 @@ impl LeaderAddress {
     /// Applies the latest polls at once, for a caller whose next connection depends on them.
     pub(crate) fn update(&self, observer: &Observer) {
         let mut state = self.state();
-        let Some(node) = observer.sole_leader().map(|it| it.node).or(state.node.clone()) else {
-            return;
-        };
+        let leader = observer.sole_leader().map(|leader| leader.node);
+        let Some(node) = leader.or_else(|| state.node.clone()) else { return };
         let written = self.name.as_ref().map_or(Ok(()), |name| name.point_to(&node));
         if state.node.as_ref() == Some(&node) {
             return;

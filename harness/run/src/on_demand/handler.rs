@@ -100,7 +100,7 @@ impl Handler {
         // A failover of a database is over when it has happened, and needs no heal.
         let is_failover =
             matches!(fault, Fault::Transfer(_)) && self.system.system_file().is_some();
-        let lasts = lasts.or(is_failover.then_some(Duration::ZERO));
+        let lasts = if is_failover { Some(lasts.unwrap_or_default()) } else { lasts };
         let is_optional = allows_no_effect || self.workload.allows_requests_without_effect();
         let begun = self.requests.begin(fault, is_optional).await;
         if let (Some(time), Some(Ok(fault))) = (lasts, &begun) {

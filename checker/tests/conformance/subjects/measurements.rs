@@ -87,7 +87,7 @@ fn success_fraction(ops: &[Op]) -> f64 {
     ops.iter().filter(|op| op.is_ok()).count() as f64 / ops.len() as f64
 }
 
-/// Returns the longest time without a success in which the service is down as far as clients know:
+/// Returns the most time between two successes in which the service is down as far as clients know:
 /// one of them waits, or one has tried since the last success.
 fn longest_gap(all: &[Op], f: Option<&str>) -> u64 {
     let ops = || all.iter().filter(|op| f.is_none_or(|f| op.f == f));
@@ -102,7 +102,7 @@ fn longest_gap(all: &[Op], f: Option<&str>) -> u64 {
 let mut longest = 0;
     for span in times.windows(2) {
         gap = if successes().any(|end| end == span[0]) { 0 } else { gap };
-        gap = if is_down_after(span[0]) { gap + span[1] - span[0] } else { 0 };
+        gap += if is_down_after(span[0]) { span[1] - span[0] } else { 0 };
         longest = longest.max(gap);
     }
     longest

@@ -315,6 +315,11 @@ impl<'a> Writer<'a> {
         step
     }
 
+    /// Like [`Self::miss_many_writes`], but the victim returns only when it is healed.
+    pub(crate) fn stay_away(&self, kind: &str) -> Vec<Value> {
+        [inject_fault(absence(kind)), self.many_writes()].concat()
+    }
+
     /// Waits until a node that is away needs a snapshot, if the others serve.
     pub(crate) fn many_writes(&self) -> Vec<Value> {
         let mut step = wait(self.many_writes_limit());
@@ -448,7 +453,7 @@ pub(crate) fn fault(kind: &str, node: &str) -> Value {
 }
 
 /// Returns a fault that makes the victim miss writes.
-pub(crate) fn absence(kind: &str) -> Value {
+fn absence(kind: &str) -> Value {
     let mut away = fault(kind, VICTIM);
     // Otherwise TCP would deliver the missed entries after the heal.
     if kind == "partition" {

@@ -262,6 +262,24 @@ fn node_is_away_before_its_operation_is_held_across_a_catch_up() {
 }
 
 #[test]
+fn catch_up_in_which_a_majority_needs_the_victim_kills_first_and_ends_its_cluster() {
+    let jobs = explore(&subject("etcd"), 60, |_| false);
+    let is_needed = |it: &&Scenario| it.name.ends_with("returns as another node is killed");
+    let mut played = BTreeSet::new();
+    for job in &jobs {
+        for scenario in job.scenarios.iter().filter(is_needed) {
+            assert_eq!(job.scenarios.last().unwrap().name, scenario.name);
+            let kill =
+                scenario.steps.iter().position(|it| it["inject"][0]["kill"]["node"] == "$other");
+            let heal = scenario.steps.iter().position(|it| it["heal"] == "$victim");
+            assert_eq!(kill.map(|place| place + 1), heal, "{}", scenario.name);
+            played.insert(&scenario.name);
+        }
+    }
+    assert_eq!(played.len(), 4);
+}
+
+#[test]
 fn victim_is_restarted_unless_its_cluster_ends() {
     let has_victim = |it: &&Scenario| {
         !it.needs.has("responses") && !it.family.runs_alone() && it.name != "clients rest"

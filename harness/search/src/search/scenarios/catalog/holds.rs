@@ -10,8 +10,7 @@ use crate::search::scenarios::crash_points::{
     CATCH_UP, CrashPoint, ELECTION, LOAD, RECOVERY, Target, await_point, inject_at, targets,
 };
 use crate::search::scenarios::scenario::{
-    Family, INSTANT, Scenario, VICTIM, Writer, absence, fault, heal, inject, inject_fault, name,
-    timed,
+    Family, INSTANT, Scenario, VICTIM, Writer, fault, heal, inject, name, timed,
 };
 
 /// Returns two scenarios for each point. The other nodes must be a majority without the victim.
@@ -49,7 +48,6 @@ fn scenario(
 /// thread that has to notice the catch-up. After the hold, the victim restarts.
 fn across_catch_up(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
     let away = writer.miss_many_writes("partition");
-    let stays_away = [inject_fault(absence("partition")), writer.many_writes()].concat();
     let mut hold = await_point(writer, &target.point.event());
     hold[0]["for"] = duration_words(writer.timing.t(1.5)).into();
     hold[0]["all_of"] = json!([stall(target.point)]);
@@ -65,7 +63,7 @@ fn across_catch_up(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
             let restart = timed(INSTANT, fault("kill", VICTIM));
             let entry = if phase == RECOVERY { restart } else { target.entry.clone() };
             hold[0]["next"] = "0s".into();
-            [stays_away, entry, hold, heal(VICTIM), writer.wait(1.5)].concat()
+            [writer.stay_away("partition"), entry, hold, heal(VICTIM), writer.wait(1.5)].concat()
         }
     };
     [overlap, writer.run_on(), writer.restart(), writer.verify(&writer.follower())].concat()

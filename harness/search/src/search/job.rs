@@ -6,7 +6,6 @@ use faultline_spec::workload::duration_words;
 use faultline_systems::system_file::file::Snapshots;
 use serde_json::Value;
 
-use super::scenarios::random::Learned;
 use super::scenarios::scenario::Scenario;
 use super::state::State;
 use super::state::findings::Group;
@@ -89,11 +88,6 @@ impl Jobs<'_> {
             && self.known.is_empty()
             && self.state.findings.groups().iter().all(|group| group.needs.has_fault())
             && !job.scenarios.iter().any(Scenario::injects_status)
-    }
-
-    pub(super) fn learned(&self) -> Learned<'_> {
-        let State { timing, points, pointless, .. } = self.state;
-        Learned { subject: self.subject, timing, points: points.as_deref(), pointless }
     }
 
     /// Returns the run without faults. A second one is longer and lighter, in case the first saw

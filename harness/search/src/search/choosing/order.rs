@@ -13,7 +13,7 @@ use faultline_base::random::stream;
 
 use crate::search::job::Jobs;
 use crate::search::scenarios::random::{Pool, combination};
-use crate::search::scenarios::scenario::{Family, Rank, Scenario};
+use crate::search::scenarios::scenario::{Family, Rank, Scenario, Writer};
 use crate::search::state::Spent;
 use crate::search::state::record::Purpose;
 
@@ -180,9 +180,12 @@ impl Chooser<'_> {
     fn combinations(&self) -> impl Iterator<Item = Scenario> {
         let mut random = stream(self.jobs.seed, "combinations");
         let count = if self.jobs.knows_timing() { COMBINATIONS_MAX } else { 0 };
+        let state = self.jobs.state;
+        let writers = Writer::all(self.jobs.subject, &state.timing);
+        let points = state.points.as_deref().unwrap_or_default();
         (0..count).filter_map(move |_| {
-            let scenario = combination(self.jobs.learned(), self.pool, &mut random)?;
-            let may_repeat = self.jobs.state.findings.is_triggered_by(&scenario.needs);
+            let scenario = combination(&writers, points, self.pool, &mut random)?;
+            let may_repeat = state.findings.is_triggered_by(&scenario.needs);
             let is_wanted = !may_repeat || random.chance(REPEAT_PROBABILITY);
             (is_wanted && self.is_available(&scenario)).then_some(scenario)
         })

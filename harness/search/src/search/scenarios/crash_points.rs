@@ -189,11 +189,7 @@ pub(crate) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
 
 /// Whether nodes wrote files, and synced none.
 pub(crate) fn never_syncs(points: &[CrashPoint]) -> bool {
-    !points.is_empty() && !ever_executes(points, "fsync")
-}
-
-pub(crate) fn ever_executes(points: &[CrashPoint], operation: &str) -> bool {
-    points.iter().any(|point| point.on == operation)
+    !points.is_empty() && points.iter().all(|point| point.on != "fsync")
 }
 
 /// A way to fail at a point.

@@ -3,39 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_base::random::stream;
-use serde_json::Value;
 
 use super::catalog::{jobs, points};
-use super::{record, subject, timing};
+use super::{subject, timing};
 use crate::search::scenarios::random::{Pool, combination};
-use crate::search::scenarios::scenario::{Family, Scenario};
+use crate::search::scenarios::scenario::{Family, Scenario, Writer};
 use crate::search::state::State;
-use crate::search::state::record::{Line, Purpose, Record};
+use crate::search::state::record::Purpose;
 use crate::search::state::smaller::smaller;
 use crate::search::subject::Subject;
 
 const RANDOM: Purpose = Purpose::Explore(Family::Random);
 
-fn learned(pointless: &[&str]) -> State {
-    let mut state = State { timing: timing(), points: Some(points()), ..State::default() };
-    let pointless = pointless.iter().map(ToString::to_string).collect();
-    state.add(&Line::Run(Box::new(Record {
-        pointless,
-        ..record(Purpose::Effects, &Value::Null, &[])
-    })));
-    state
-}
-
-fn generated(subject: &Subject, state: &State) -> Vec<Scenario> {
+fn generated(subject: &Subject) -> Vec<Scenario> {
     let pool = Pool::of(subject);
-    let jobs = jobs(subject, state);
+    let timing = timing();
+    let writers = Writer::all(subject, &timing);
+    let points = points();
     (0..250)
-        .filter_map(|seed| combination(jobs.learned(), &pool, &mut stream(seed, "test")))
+        .filter_map(|seed| combination(&writers, &points, &pool, &mut stream(seed, "test")))
         .collect()
 }
 
-fn kinds(subject: &Subject, state: &State) -> String {
-    let all = generated(subject, state);
+fn kinds(subject: &Subject) -> String {
+    let all = generated(subject);
     Vec::from_iter(BTreeSet::from_iter(all.iter().flat_map(|it| it.needs.kinds()))).join(" ")
 }
 
@@ -43,9 +34,9 @@ fn kinds(subject: &Subject, state: &State) -> String {
 fn combinations_are_valid_workloads_and_stay_so_when_shrunk() {
     for name in ["raft", "etcd", "galera", "postgres"] {
         let subject = subject(name);
-        let state = learned(&[]);
+        let state = State { timing: timing(), ..State::default() };
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        for scenario in generated(&subject, &state) {
+        for scenario in generated(&subject) {
             let key = (Vec::from_iter(scenario.setup.choices()), scenario.needs.losses());
             groups.entry(key).or_default().push(scenario);
         }
@@ -65,10 +56,10 @@ fn combinations_are_valid_workloads_and_stay_so_when_shrunk() {
 }
 
 #[test]
-fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() {
+fn combinations_have_every_fault_that_is_supported() {
     let mut subject = subject("etcd");
     assert_eq!(
-        kinds(&subject, &learned(&[])),
+        kinds(&subject),
         "clock connections damage disk hook kill limit messages packets partition pause \
          power_loss replace responses rest restart starve terminate transfer"
     );
@@ -76,18 +67,15 @@ fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() 
         .omitted
         .extend(["kill", "pause", "disk", "defragment"].map(|it| (it.into(), it.into())));
     assert_eq!(
-        kinds(&subject, &learned(&["clock"])),
+        kinds(&subject),
         "clock connections damage messages packets partition power_loss replace responses rest \
          terminate transfer"
     );
-    let skews =
-        |state| generated(&subject, &state).iter().filter(|it| it.needs.has("clock")).count();
-    assert!(3 * skews(learned(&["clock"])) < skews(learned(&[])));
 }
 
 #[test]
 fn fault_that_corrupts_a_node_is_the_only_one_that_loses_data() {
-    for Scenario { name, .. } in generated(&subject("etcd"), &learned(&[])) {
+    for Scenario { name, .. } in generated(&subject("etcd")) {
         let corrupting =
             ["error:", "damage", "replace", "open_files"].map(|it| name.matches(it).count());
         assert!(
@@ -99,7 +87,7 @@ fn fault_that_corrupts_a_node_is_the_only_one_that_loses_data() {
 
 #[test]
 fn node_may_restart_before_or_after_the_last_kill_when_all_faults_have_ended() {
-    let all = generated(&subject("raft"), &learned(&[]));
+    let all = generated(&subject("raft"));
     let endings = all.iter().map(|it| Vec::from_iter(it.name.rsplit("; ").take(3)));
     let restarts = Vec::from_iter(endings.filter(|ending| ending[2].starts_with("kill $")));
     let before = restarts.iter().filter(|ending| ending[1] == "heal all").count();

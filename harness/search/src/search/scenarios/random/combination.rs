@@ -7,8 +7,8 @@ use faultline_spec::workload::REST;
 use faultline_spec::yaml::in_line;
 use serde_json::{Value, json};
 
-use super::pool::{Effect, Entry, Learned, Pool};
-use crate::search::scenarios::crash_points::LOAD;
+use super::pool::{Effect, Entry, Pool};
+use crate::search::scenarios::crash_points::CrashPoint;
 use crate::search::scenarios::scenario::{
     Family, INSTANT, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, rest, timed, wait,
 };
@@ -26,24 +26,23 @@ const FAULT_TIME_MIN: Duration = Duration::from_millis(500);
 const ANY_CLUSTER_PROBABILITY: f64 = 0.5;
 /// A rest takes longer than most scenarios, so it is chosen less often than the other waits.
 const REST_PROBABILITY: f64 = 0.5;
-/// The probability that a stalled disk holds only one kind of file operation.
-const HOLD_PROBABILITY: f64 = 0.5;
 /// The probability that the ending restarts a node, if all faults have ended before it.
 const RESTART_PROBABILITY: f64 = 0.5;
 /// How much each active fault adds to the probability that a move is a heal.
 const HEAL_PROBABILITY_PER_FAULT: f64 = 0.35;
 
-/// Returns a random scenario, unless it has no fault.
+/// Returns a random scenario, unless it has no fault. It may wait for one of the `points`.
 pub(crate) fn combination(
-    learned: Learned<'_>,
+    writers: &[Writer<'_>],
+    points: &[CrashPoint],
     pool: &Pool,
     random: &mut Random,
 ) -> Option<Scenario> {
-    let writers = Writer::all(learned.subject, learned.timing);
+    let usual = writers[0];
     let writer =
-        if random.chance(ANY_CLUSTER_PROBABILITY) { *random.pick(&writers)? } else { writers[0] };
+        if random.chance(ANY_CLUSTER_PROBABILITY) { *random.pick(writers)? } else { usual };
 
-    let mut combination = Combination::new(learned, pool, writer);
+    let mut combination = Combination::new(writer, usual, points, pool);
     for _ in 0..MOVES_MIN + random.below(MOVES_MAX - MOVES_MIN + 1) {
         combination.add_move(random);
     }
@@ -53,9 +52,11 @@ pub(crate) fn combination(
 
 /// A scenario that is being built, move by move.
 struct Combination<'a> {
-    learned: Learned<'a>,
-    pool: &'a Pool,
     writer: Writer<'a>,
+    /// The writer of the usual cluster, which decides what the system supports.
+    usual: Writer<'a>,
+    points: &'a [CrashPoint],
+    pool: &'a Pool,
     nodes: &'static [&'static str],
     steps: Vec<Value>,
     /// The description of each move, from which the name is built.
@@ -67,7 +68,12 @@ struct Combination<'a> {
 }
 
 impl<'a> Combination<'a> {
-    fn new(learned: Learned<'a>, pool: &'a Pool, writer: Writer<'a>) -> Self {
+    fn new(
+        writer: Writer<'a>,
+        usual: Writer<'a>,
+        points: &'a [CrashPoint],
+        pool: &'a Pool,
+    ) -> Self {
         let nodes = &NODES[..writer.nameable().clamp(1, NODES.len())];
         let target = |node| {
             if node == NODES[0] {
@@ -80,9 +86,10 @@ impl<'a> Combination<'a> {
         };
         let steps = nodes.iter().flat_map(|node| name(&node[1..], &target(*node))).collect();
         Self {
-            learned,
-            pool,
             writer,
+            usual,
+            points,
+            pool,
             nodes,
             steps,
             words: Vec::new(),
@@ -107,7 +114,7 @@ impl<'a> Combination<'a> {
 
     /// Chooses a fault and its target. Returns none if they do not fit the faults so far.
     fn choose(&self, random: &mut Random) -> Option<(&'a Entry, &'static str)> {
-        let entry = self.pool.choose(self.learned, random).filter(|it| self.may_join(it))?;
+        let entry = self.pool.choose(&self.usual, random).filter(|it| self.may_join(it))?;
 
         // The first node, which is the leader, is listed twice to double its chance. A node takes a
         // further fault only if its active ones just impair it, and are of other kinds.
@@ -162,10 +169,6 @@ impl<'a> Combination<'a> {
             *place = target.into();
         }
 
-        if options["stall"] == true {
-            self.narrow_to_one_operation(&mut options, random);
-        }
-
         let words = format!("{} {}", entry.kind, in_line(&options));
         let fault = json!({ &entry.kind: options });
         let time =
@@ -194,19 +197,6 @@ impl<'a> Combination<'a> {
         self.add(words, steps);
     }
 
-    /// Lets a stalled disk hold only one kind of file operation, so that other threads overtake it.
-    fn narrow_to_one_operation(&self, options: &mut Value, random: &mut Random) {
-        let points = self.learned.points.unwrap_or_default();
-        // Those of the other phases would seldom come.
-        let of_load = Vec::from_iter(points.iter().filter(|point| point.phase == LOAD));
-        if let Some(point) = random.pick(&of_load)
-            && random.chance(HOLD_PROBABILITY)
-        {
-            options["on"] = point.on.as_str().into();
-            options["files"] = point.files.as_str().into();
-        }
-    }
-
     /// Waits for the moment of the next move. No event has to come, because a majority may be down.
     fn add_wait(&mut self, random: &mut Random) {
         let writer = self.writer;
@@ -215,9 +205,8 @@ impl<'a> Combination<'a> {
             step[0]["until"] = event;
             step
         };
-        let points = self.learned.points.unwrap_or_default();
-        let (words, steps) = match (random.below(12), random.pick(points), random.pick(self.nodes))
-        {
+        let kind = random.below(12);
+        let (words, steps) = match (kind, random.pick(self.points), random.pick(self.nodes)) {
             (0..3, ..) => return,
             (3, ..) if writer.leader() == "leader" => {
                 ("an election".into(), until(1.5, json!({ "leader": "elected" })))

@@ -90,7 +90,6 @@ disk latency:
     - { node: $victim, on: fsync, delay: 200ms }
     - { node: $victim, on: write, delay: 50ms }
     - { node: $victim, on: fsync, stall: true }
-    - { node: $victim, on: fsync, stall: true }   # twice, because half of them hold one operation
 disk error:
   weight: 3
   effect: breaks

@@ -4,4 +4,4 @@ mod combination;
 mod pool;
 
 pub(crate) use self::combination::combination;
-pub(crate) use self::pool::{Learned, Pool, can_skew_clocks};
+pub(crate) use self::pool::{Pool, can_skew_clocks};

@@ -1,31 +1,15 @@
 //! The faults from which random combinations are made, as far as the system supports them.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use faultline_base::random::Random;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::search::scenarios::crash_points::{CrashPoint, ever_executes};
 use crate::search::scenarios::scenario::{Family, Writer, name, timed};
 use crate::search::subject::Subject;
 use crate::search::subject::setup::{Setup, VERSION};
-use crate::search::timing::Timing;
-
-/// The chance that a fault is chosen although learning suggests that it has no effect.
-const UNLIKELY: f64 = 0.1;
-
-/// What a search knows of its system so far.
-#[derive(Clone, Copy)]
-pub(crate) struct Learned<'a> {
-    pub(crate) subject: &'a Subject,
-    pub(crate) timing: &'a Timing,
-    /// None until a run has observed the file operations.
-    pub(crate) points: Option<&'a [CrashPoint]>,
-    /// The kinds of faults that had no effect.
-    pub(crate) pointless: &'a BTreeSet<String>,
-}
 
 /// What a fault does to its node, which decides what it can be combined with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -89,38 +73,19 @@ impl Pool {
         Self(rows.iter().map(entries).collect())
     }
 
-    /// Chooses a fault. Returns none if that one cannot work, and mostly if it is unlikely to.
-    pub(super) fn choose(&self, learned: Learned<'_>, random: &mut Random) -> Option<&Entry> {
+    /// Chooses a fault. Returns none if that one cannot work in the writer's cluster.
+    pub(super) fn choose(&self, writer: &Writer<'_>, random: &mut Random) -> Option<&Entry> {
         // Each row gets as many lots as its weight.
         let lots =
             Vec::from_iter(self.0.iter().flat_map(|(weight, entries)| vec![entries; *weight]));
         let entries = *random.pick(&lots)?;
         let entry = random.pick(entries)?;
-        let writer = Writer::all(learned.subject, learned.timing)[0];
-        let is_chosen = entry.may_affect(learned) || random.chance(UNLIKELY);
-        if !is_chosen {
-            return None;
-        }
-        let is_possible = entry.can_work(&writer) && entry.is_supported(&writer);
+        let is_possible = entry.can_work(writer) && entry.is_supported(writer);
         is_possible.then_some(entry)
     }
 }
 
 impl Entry {
-    /// Whether learning has found no sign that it has no effect.
-    fn may_affect(&self, learned: Learned<'_>) -> bool {
-        if learned.pointless.contains(&self.kind) {
-            return false;
-        }
-        if self.kind == "disk"
-            && let Some(operation) = self.options["on"].as_str()
-            && let Some(points) = learned.points
-        {
-            return ever_executes(points, operation);
-        }
-        true
-    }
-
     fn can_work(&self, writer: &Writer<'_>) -> bool {
         match self.kind.as_str() {
             "clock" => can_skew_clocks(writer),

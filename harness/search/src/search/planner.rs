@@ -286,8 +286,7 @@ impl<'a> SearchPlanner<'a> {
         let mut scenarios =
             catalog::scenarios(jobs.subject, &state.timing, points, &state.requests);
         for scenario in &mut scenarios {
-            let may_affect = scenario.needs.kinds().all(|kind| jobs.may_affect(kind));
-            if !may_affect {
+            if scenario.needs.kinds().any(|kind| state.pointless.contains(kind)) {
                 scenario.postpone();
             }
         }

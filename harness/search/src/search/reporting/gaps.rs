@@ -17,6 +17,11 @@ const TLS_ADVICE: &str = "TLS hides their requests, so faults hit them only by p
 const NO_SNAPSHOT: &str = "catching up by a snapshot: no node logged the line of \
     `search.snapshots.log` during a complete scenario";
 
+const ONLY_CLIENT: &str =
+    "crash points, and most other faults of the store: your client is under test";
+
+const NO_EFFECT: &str = "they had no effect on a cluster under load";
+
 /// The most kinds of request that one sentence names.
 const NAMES_MAX: usize = 8;
 
@@ -88,57 +93,71 @@ pub(crate) fn gaps(subject: &Subject) -> Vec<String> {
 
 /// Returns a sentence for each thing that a search has left out.
 pub(crate) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
+    let writer = &Writer::all(subject, &state.timing)[0];
+    let of_disks = skipped_of_disks(writer, state);
+    let faults = skipped_faults(writer, state);
+    [of_disks, faults, skipped_outages(writer), skipped_of_clients(subject, state)].concat()
+}
+
+fn skipped_of_disks(writer: &Writer<'_>, state: &State) -> Vec<String> {
     let mut all = Vec::new();
-    let points = state.points.as_deref();
-    let writer = Writer::all(subject, &state.timing)[0];
-    if points.is_some_and(never_syncs) {
+    if state.points.as_deref().is_some_and(never_syncs) {
         all.push("most faults on `fsync`: no node synced while the search learned".into());
     }
-    if subject.has_built_in_store {
-        all.push(
-            "crash points, and most other faults of the store: your client is under test".into(),
-        );
+    if writer.subject.has_built_in_store {
+        all.push(ONLY_CLIENT.into());
     } else {
-        for phase in tour(&writer, &state.observed_phases) {
+        for phase in tour(writer, &state.observed_phases) {
             all.push(format!("crash points during {}: no run has observed that phase", phase.name));
         }
     }
     let has_snapshot = state.scenarios.values().any(|plays| plays.with_snapshot > 0);
-    if subject.snapshots().is_some() && writer.voters() > 2 && !has_snapshot {
+    if writer.subject.snapshots().is_some() && writer.voters() > 2 && !has_snapshot {
         all.push(NO_SNAPSHOT.into());
     }
-    for kind in &state.pointless {
-        all.push(format!("`{kind}` faults: they had no effect on a cluster under load"));
+    all
+}
+
+fn skipped_faults(writer: &Writer<'_>, state: &State) -> Vec<String> {
+    let subject = writer.subject;
+    let pointless = state.pointless.iter().map(String::as_str);
+    let mut all = Vec::from_iter(pointless.map(|kind| (kind, NO_EFFECT)));
+
+    let points = state.points.as_deref();
+    let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);
+    let why =
+        if writer.voters() == 1 { "it has one voter" } else { "its links do not support them" };
+    for kind in ["packets", "connections"] {
+        if subject.allows(kind) && !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
+            all.push((kind, why));
+        }
     }
-    for (fault, _) in state.timing.failover.iter().filter(|(_, seconds)| seconds.is_none()) {
-        let seen = state.timing.missed_failover(fault);
-        all.push(format!("the check for outages while the leader is away: {seen}"));
+    if subject.allows("clock") && !random::can_skew_clocks(writer) {
+        all.push(("clock", "they do not apply to its nodes or clients"));
     }
-    let is_unmeasured = |it: &&str| subject.allows(it) && !state.timing.failover.contains_key(*it);
-    if writer.voters() > 1 {
-        let why =
-            if state.timing.has_no_failover() { "no failover was seen" } else { "raise --time" };
-        for fault in ABSENCES.into_iter().filter(is_unmeasured) {
+    if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
+        all.push(("responses", "no request over TCP was seen between two hosts"));
+    }
+    all.into_iter().map(|(kind, why)| format!("`{kind}` faults: {why}")).collect()
+}
+
+fn skipped_outages(writer: &Writer<'_>) -> Vec<String> {
+    let timing = writer.timing;
+    let why = if timing.has_no_failover() { "no failover was seen" } else { "raise --time" };
+    let mut all = Vec::new();
+    for fault in ABSENCES.into_iter().filter(|fault| !timing.fails_over(fault)) {
+        if timing.failover.contains_key(fault) {
+            let seen = timing.missed_failover(fault);
+            all.push(format!("the check for outages while the leader is away: {seen}"));
+        } else if writer.voters() > 1 && writer.subject.allows(fault) {
             all.push(format!("the check for outages after a {fault} of the leader: {why}"));
         }
     }
-    let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);
-    for kind in ["packets", "connections"].into_iter().filter(|it| subject.allows(it)) {
-        if !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
-            let why = if writer.voters() == 1 {
-                "it has one voter"
-            } else {
-                "its links do not support them"
-            };
-            all.push(format!("`{kind}` faults: {why}"));
-        }
-    }
-    if subject.allows("clock") && !random::can_skew_clocks(&writer) {
-        all.push("`clock` faults: they do not apply to its nodes or clients".into());
-    }
-    if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
-        all.push("`responses` faults: no request over TCP was seen between two hosts".into());
-    }
+    all
+}
+
+fn skipped_of_clients(subject: &Subject, state: &State) -> Vec<String> {
+    let mut all = Vec::new();
     let encrypted = state.requests.iter().filter(|(_, kind)| kind.name == RequestKind::ENCRYPTED);
     for (client, kind) in encrypted {
         let senders = if kind.of_clients { format!("`{client}` clients") } else { "nodes".into() };

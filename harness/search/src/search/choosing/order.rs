@@ -26,13 +26,13 @@ const CHEAP: [Family; 6] = [
     Family::CrashPoint,
     Family::Hold,
 ];
-/// The other families of the catalog.
+/// The other families of the catalog. Bad links come first, because no cheap family has any.
 const OTHERS: [Family; 8] = [
+    Family::Network,
     Family::Return,
     Family::Rest,
     Family::Crash,
     Family::Commit,
-    Family::Network,
     Family::Message,
     Family::Repair,
     Family::Response,

@@ -14,7 +14,7 @@ use super::scenarios::scenario::{
 use super::state::record::Purpose;
 use super::subject::setup::ROUTING;
 
-/// How often a learning run is tried, if it ends before it has measured anything.
+/// How often a learning run is tried.
 const TRIES: u64 = 2;
 /// The faults after which failover is measured. Most scenarios depend on the first.
 const FAILOVERS: [&str; 3] = ["kill", "partition", "pause"];
@@ -74,18 +74,28 @@ impl Jobs<'_> {
         !self.open_failovers().is_empty()
     }
 
-    /// Returns the faults whose failover time is still to be measured. The first one shows whether
-    /// the system fails over at all, so the others wait for it.
+    /// Whether a kind of fault had an effect, or has not been tried. The others are postponed.
+    pub(super) fn may_affect(&self, kind: &str) -> bool {
+        !self.state.pointless.contains(kind)
+    }
+
+    /// Returns the faults whose failover time is to be measured. The first one shows whether the
+    /// system fails over at all. If it does not after another, that may have been bad luck.
     fn open_failovers(&self) -> Vec<&'static str> {
-        let timing = &self.state.timing;
-        let has_tries = self.state.spent(Purpose::Failover).runs < TRIES * FAILOVERS.len() as u64;
-        if !has_tries || self.writer().voters() <= 1 || timing.has_no_failover() {
+        let state = self.state;
+        let has_tries = state.spent(Purpose::Failover).runs < TRIES * FAILOVERS.len() as u64;
+        if !has_tries || self.writer().voters() <= 1 || state.timing.has_no_failover() {
             return Vec::new();
         }
 
-        let allowed = FAILOVERS.into_iter().filter(|fault| self.subject.allows(fault));
-        let open = allowed.filter(|fault| !timing.failover.contains_key(*fault));
-        let at_once = if timing.failover.is_empty() { 1 } else { FAILOVERS.len() };
+        let tries = if state.timing.ever_fails_over() { TRIES } else { 1 };
+        let open = FAILOVERS.into_iter().filter(|fault| {
+            self.subject.allows(fault)
+                && self.may_affect(fault)
+                && !state.timing.fails_over(fault)
+                && state.measured.get(*fault) < Some(&tries)
+        });
+        let at_once = if state.timing.failover.is_empty() { 1 } else { FAILOVERS.len() };
         open.take(at_once).collect()
     }
 

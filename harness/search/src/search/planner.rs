@@ -286,7 +286,8 @@ impl<'a> SearchPlanner<'a> {
         let mut scenarios =
             catalog::scenarios(jobs.subject, &state.timing, points, &state.requests);
         for scenario in &mut scenarios {
-            if scenario.needs.kinds().any(|kind| state.pointless.contains(kind)) {
+            let may_affect = scenario.needs.kinds().all(|kind| jobs.may_affect(kind));
+            if !may_affect {
                 scenario.postpone();
             }
         }

@@ -45,6 +45,8 @@ pub struct State {
     pub(super) is_merged: bool,
     pub(super) endings: Endings,
     pub(super) timing: Timing,
+    /// How often each failover time was measured.
+    pub(super) measured: BTreeMap<String, u64>,
     /// The kinds of faults that had no effect while the search learned.
     pub(super) pointless: BTreeSet<String>,
     /// The operations that a client lacks, each with that client.
@@ -380,8 +382,8 @@ impl State {
             }
             (Purpose::Failover, _) => {
                 for (fault, seconds) in &record.timing.failover {
+                    *self.measured.entry(fault.clone()).or_default() += 1;
                     self.timing.failover.insert(fault.clone(), *seconds);
-                    // Releases up to 570dc957 measured a missed failover again.
                     self.timing.missed.remove(fault);
                 }
                 self.timing.missed.extend(record.timing.missed.clone());

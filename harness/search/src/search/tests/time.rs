@@ -155,14 +155,13 @@ fn scenario_and_setting_that_only_repeat_a_reproduced_finding_are_avoided() {
 }
 
 #[test]
-fn failover_is_measured_again_only_if_its_run_did_not_get_that_far() {
+fn failover_that_failed_after_only_one_fault_is_measured_again() {
     let subject = subject("etcd");
     let mut state = State { timing: timing(), ..State::default() };
-    state.timing.failover.remove("pause");
-    state.spent.entry(Purpose::Files).or_default().runs = 2;
     let mut run = record(Purpose::Failover, &Value::Null, &[]);
-    for (seen, next) in [(None, Some(Purpose::Failover)), (Some(("pause".into(), None)), None)] {
-        run.timing.failover = seen.into_iter().collect();
+    run.timing.failover = [("pause".into(), None)].into();
+    state.spent.entry(Purpose::Files).or_default().runs = 2;
+    for next in [Some(Purpose::Failover), None] {
         state.add(&line(run.clone()));
         assert!(jobs(&subject, &state).knows_timing());
         assert_eq!(jobs(&subject, &state).learning().map(|job| job.purpose), next);

@@ -51,13 +51,16 @@ fn ends_in_time(jobs: &Jobs<'_>, group: &Group) -> bool {
     seconds_of_next_run(jobs, group) <= jobs.left + jobs.state.timing.start
 }
 
-/// Whether the confirming runs so far, and half of the next one of a group, fit into its budget.
+/// Whether the next run of a group comes before exploring.
 fn is_within_budget(jobs: &Jobs<'_>, group: &Group) -> bool {
     let running = jobs.running.iter().filter(|job| job.purpose == Purpose::Confirm).count();
     let used = jobs.state.spent(Purpose::Confirm).seconds + running as f64 * mean_seconds(jobs);
     let total: f64 = jobs.state.spent.values().map(|spent| spent.seconds).sum();
-    let fraction = if may_become_finding(jobs, group) { 2.0 * FRACTION } else { FRACTION };
-    used + seconds_of_next_run(jobs, group) / 2.0 < fraction * total
+    if may_become_finding(jobs, group) {
+        return used < 2.0 * FRACTION * total;
+    }
+    // The run only improves a description, so it waits until half of it fits.
+    used + seconds_of_next_run(jobs, group) / 2.0 < FRACTION * total
 }
 
 /// Returns how long a confirming run takes. A guess counts as one more run.

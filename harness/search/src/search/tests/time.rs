@@ -37,10 +37,10 @@ fn only_a_run_that_decides_a_finding_gets_more_than_an_eighth() {
         state.add(&line(Record { took: 1_500.0 - took, ended: 1_500.0, ..seen }));
         let other = Record { took: took / 10.0, ..record(Purpose::Confirm, &Value::Null, &[]) };
         (0..10).for_each(|_| state.add(&line(other.clone())));
-        before_exploring(&Jobs { left: 300.0, ..jobs(&subject, &state) }).is_some()
+        before_exploring(&jobs(&subject, &state)).is_some()
     };
     let outage = Stall::Outage.fingerprint();
-    assert_eq!([250.0, 450.0].map(|took| confirms(outage, "pause", took)), [true, false]);
+    assert_eq!([350.0, 450.0].map(|took| confirms(outage, "pause", took)), [true, false]);
     assert!(!confirms("stale read", "pause", 250.0));
 }
 

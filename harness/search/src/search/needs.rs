@@ -129,10 +129,9 @@ impl Needs {
         self.0.iter().filter_map(Need::kind)
     }
 
-    /// Returns the file operation at which a fault begins, without the faults.
-    pub(super) fn crash_point(&self) -> Option<Self> {
-        let point = self.0.iter().find(|need| need.role == Role::CrashPoint)?;
-        Some(Self([point.clone()].into()))
+    /// Whether a fault begins at a file operation.
+    pub(super) fn has_crash_point(&self) -> bool {
+        self.0.iter().any(|need| need.role == Role::CrashPoint)
     }
 
     /// Returns it without the faults of some kinds.

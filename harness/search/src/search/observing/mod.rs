@@ -427,7 +427,7 @@ impl Observed<'_> {
         let faults = self.faults_of(&[rule]);
         let faults = || faults.iter();
         // A crash within a hook makes the hook fail.
-        let is_cut_short = |kind: &str| kind == "hook" && needs.crash_point().is_some();
+        let is_cut_short = |kind: &str| kind == "hook" && needs.has_crash_point();
         // A reset may come before the connections of the last one are back, and clients may not
         // get as far as the nth request.
         let had_other_hit = |kind: &str| {

@@ -317,7 +317,9 @@ impl<'a> Writer<'a> {
 
     /// Like [`Self::miss_many_writes`], but the victim returns only when it is healed.
     pub(crate) fn stay_away(&self, kind: &str) -> Vec<Value> {
-        [inject_fault(absence(kind)), self.many_writes()].concat()
+        let mut step = self.many_writes();
+        step[0]["until"]["served"]["without"] = VICTIM.into();
+        [inject_fault(absence(kind)), step].concat()
     }
 
     /// Waits until a node that is away needs a snapshot, if the others serve.

@@ -46,7 +46,7 @@ impl Subject {
         let sampled = *random.pick(&WRITES).expect("there are rates");
         let writes = if setup.0.contains_key(IDLE) {
             IDLE_WRITES
-        } else if needs.crash_point().is_some() {
+        } else if needs.has_crash_point() {
             CRASH_POINT_WRITES
         } else {
             sampled

@@ -218,6 +218,7 @@ fn cheap_families_come_first_and_get_half_of_the_clusters() {
     let jobs = explore(&subject("etcd"), 40, |_| false);
     let families = Vec::from_iter(jobs.iter().map(|job| job.scenarios[0].family));
     assert_eq!(families[..6], cheap);
+    assert_eq!(families[6], Family::Network);
     let of_cheap = families.iter().filter(|it| cheap.contains(it)).count();
     assert_eq!((of_cheap, families.iter().filter(|it| **it == Random).count()), (20, 10));
 }
@@ -277,6 +278,9 @@ fn catch_up_in_which_a_majority_needs_the_victim_kills_first_and_ends_its_cluste
         }
     }
     assert_eq!(played.len(), 4);
+    let first = jobs.iter().find(|job| job.purpose == Purpose::Explore(Family::CatchUp)).unwrap();
+    assert!(first.scenarios[1..].iter().any(|it| is_needed(&it)));
+    assert!(!catalog(&subject("galera")).iter().any(|it| is_needed(&it)));
 }
 
 #[test]

@@ -74,11 +74,6 @@ impl Jobs<'_> {
         !self.open_failovers().is_empty()
     }
 
-    /// Whether a kind of fault had an effect, or has not been tried. The others are postponed.
-    pub(super) fn may_affect(&self, kind: &str) -> bool {
-        !self.state.pointless.contains(kind)
-    }
-
     /// Returns the faults whose failover time is to be measured. The first one shows whether the
     /// system fails over at all. If it does not after another, that may have been bad luck.
     fn open_failovers(&self) -> Vec<&'static str> {
@@ -91,7 +86,7 @@ impl Jobs<'_> {
         let tries = if state.timing.ever_fails_over() { TRIES } else { 1 };
         let open = FAILOVERS.into_iter().filter(|fault| {
             self.subject.allows(fault)
-                && self.may_affect(fault)
+                && !state.pointless.contains(*fault)
                 && !state.timing.fails_over(fault)
                 && state.measured.get(*fault) < Some(&tries)
         });

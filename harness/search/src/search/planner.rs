@@ -20,6 +20,7 @@ use super::reporting::status::{Status, StatusDisplay};
 use super::scenarios::catalog;
 use super::scenarios::random::Pool;
 use super::scenarios::scenario::Scenario;
+use super::state::State;
 use super::state::archive::Archive;
 use super::state::record::{Line, Outcome, Purpose};
 use super::subject::Subject;
@@ -253,7 +254,9 @@ impl<'a> SearchPlanner<'a> {
         if self.phase() == Phase::Baseline {
             return Ok(());
         }
-        let scenarios = self.all_scenarios();
+        let State { timing, points, requests, pointless, .. } = &self.archive.state;
+        let scenarios =
+            catalog::scenarios(&self.search.subject, timing, points.as_deref(), requests);
 
         // The archive lists those of all shards, so that a report can count what was never played.
         let mut unlisted = Vec::new();
@@ -264,7 +267,10 @@ impl<'a> SearchPlanner<'a> {
         }
 
         self.catalog.clear();
-        for scenario in scenarios {
+        for mut scenario in scenarios {
+            if scenario.needs.kinds().any(|kind| pointless.contains(kind)) {
+                scenario.postpone();
+            }
             if self.is_in_shard(&scenario) {
                 // The place depends only on the seed and the name, so it survives every update.
                 let place = stream(self.first_seed, &scenario.name).next_u64();
@@ -276,22 +282,6 @@ impl<'a> SearchPlanner<'a> {
             self.archive.append(&Line::Scenarios(unlisted))?;
         }
         Ok(())
-    }
-
-    /// Returns the scenarios of all shards. Those with a fault that had no effect are postponed.
-    fn all_scenarios(&self) -> Vec<Scenario> {
-        let jobs = self.jobs();
-        let state = jobs.state;
-        let points = state.points.as_deref();
-        let mut scenarios =
-            catalog::scenarios(jobs.subject, &state.timing, points, &state.requests);
-        for scenario in &mut scenarios {
-            let may_affect = scenario.needs.kinds().all(|kind| jobs.may_affect(kind));
-            if !may_affect {
-                scenario.postpone();
-            }
-        }
-        scenarios
     }
 
     /// Shards divide the scenarios by name.

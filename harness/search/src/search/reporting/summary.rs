@@ -295,13 +295,8 @@ fn suspicion(group: Group) -> Note {
             _ => format!("reproduced by {}: {summary}", group.needs),
         }
     };
-    Note {
-        text,
-        explanation: group.example.explanation,
-        count: group.count,
-        run: group.example.directory,
-        command: None,
-    }
+    let explanation = group.example.explanation;
+    Note { explanation, run: group.example.directory, ..line(text, group.count) }
 }
 
 /// Returns what all shards have left out: the intersection of their lists, and the rare requests
@@ -339,13 +334,11 @@ fn time(state: &State) -> BTreeMap<&'static str, f64> {
 }
 
 fn note(tally: &Tally) -> Note {
-    Note {
-        text: tally.text.clone(),
-        explanation: Vec::new(),
-        count: tally.count,
-        run: tally.directory.clone(),
-        command: None,
-    }
+    Note { run: tally.directory.clone(), ..line(tally.text.clone(), tally.count) }
+}
+
+fn line(text: String, count: u64) -> Note {
+    Note { text, explanation: Vec::new(), count, run: None, command: None }
 }
 
 fn coverage(state: &State) -> Vec<Coverage> {
@@ -384,8 +377,6 @@ fn setups(state: &State) -> BTreeMap<String, Vec<String>> {
 }
 
 fn not_reached(state: &State) -> Vec<Note> {
-    let line =
-        |text, count| Note { text, explanation: Vec::new(), count, run: None, command: None };
     let mut notes = Vec::new();
     if state.lacks_crash_points() {
         let text = "crash points: the nodes do not serve while their file operations are observed";

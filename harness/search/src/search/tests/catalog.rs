@@ -280,7 +280,14 @@ fn catch_up_in_which_a_majority_needs_the_victim_kills_first_and_ends_its_cluste
     assert_eq!(played.len(), 4);
     let first = jobs.iter().find(|job| job.purpose == Purpose::Explore(Family::CatchUp)).unwrap();
     assert!(first.scenarios[1..].iter().any(|it| is_needed(&it)));
-    assert!(!catalog(&subject("galera")).iter().any(|it| is_needed(&it)));
+}
+
+#[test]
+fn victim_misses_the_writes_of_others_and_returns_before_the_kill_if_there_is_an_operator() {
+    let all = catalog(&subject("galera"));
+    let needed = all.iter().find(|it| it.name.ends_with("as another node is killed")).unwrap();
+    assert_eq!(needed.steps[2]["until"]["served"]["without"], "$victim");
+    assert_eq!(needed.steps[3]["heal"], "$victim");
 }
 
 #[test]

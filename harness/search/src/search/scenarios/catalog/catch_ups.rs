@@ -19,31 +19,27 @@ pub(super) fn catch_ups(writer: &Writer<'_>) -> Vec<Scenario> {
             let away = writer.miss_many_writes(fault);
             let busy = [away.clone(), writer.ready(), writer.run_on(), writer.expose(&victim)];
             let idle = [away, rest(), writer.ready(), writer.expose(&victim)];
-            for (words, steps) in [("returns", busy), ("returns as the clients rest", idle)] {
-                all.push(scenario(writer, &victim, fault, words, steps.concat()).in_round(1));
-            }
-            // Such a system needs its operator after it has lost its majority.
-            if !writer.subject.has_operator() {
-                all.push(needed_at_once(writer, &victim, fault));
-            }
+            let resting = "returns as the clients rest";
+            all.push(scenario(writer, &victim, fault, "returns", busy.concat()));
+            all.push(scenario(writer, &victim, fault, resting, idle.concat()).in_round(1));
+            all.push(needed_at_once(writer, &victim, fault));
         }
     }
     all
 }
 
-/// Another node is killed just before the victim returns, which would otherwise catch up first.
-/// Each cluster ends with one of these, when it has a past, because it may not survive that.
+/// Another node is killed just before the victim returns, which could otherwise catch up first. A
+/// cluster may not survive the loss of its majority, so its other scenarios come before.
 fn needed_at_once(writer: &Writer<'_>, victim: &str, fault: &str) -> Scenario {
-    let steps = [
-        writer.stay_away(fault),
-        writer.kill_other(victim),
-        heal(VICTIM),
-        writer.depend(),
-        heal("all"),
-        writer.expose_again(),
-    ];
+    let mut exchange = [writer.kill_other(victim), heal(VICTIM)];
+    // Such a system would wait for its operator, who acts only after the last heal.
+    if writer.subject.has_operator() {
+        exchange.reverse();
+    }
+    let ending = [writer.depend(), heal("all"), writer.expose_again()];
+    let steps = [writer.stay_away(fault), exchange.concat(), ending.concat()].concat();
     let words = "returns as another node is killed";
-    Scenario { is_last: true, ..scenario(writer, victim, fault, words, steps.concat()) }
+    Scenario { is_last: true, ..scenario(writer, victim, fault, words, steps) }
 }
 
 fn scenario(

@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use super::scenarios::scenario::Scenario;
 use super::state::State;
-use super::state::findings::Group;
 use super::state::record::Purpose;
 use super::state::stalls::{has_progress_limit, with_progress_limit};
 use super::subject::Subject;
@@ -76,9 +75,9 @@ impl Jobs<'_> {
     /// Whether the search fails, whatever else it finds. `--allow-known` may yet accept a violation
     /// whose faults are still being reduced.
     pub(super) fn has_finding(&self) -> bool {
-        let is_open = |it: &Group| !it.is_shrunk && it.is_mentioned(self.known);
+        let known = self.known;
         let mut groups = self.state.findings.groups().iter();
-        groups.any(|it| !it.is_suspicion() && !it.is_known(self.known) && !is_open(it))
+        groups.any(|it| !it.is_suspicion() && !it.is_known(known) && !it.may_become_known(known))
     }
 
     /// Whether a run may end after its first violation. One that is accepted, that every run has,

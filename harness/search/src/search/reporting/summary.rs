@@ -26,6 +26,8 @@ use crate::shrink::{FORMER_STALE_READ, Rate};
 
 /// The most scenarios that are listed as not reached.
 const MISSED_MAX: usize = 10;
+const NOT_MINIMIZED: &str = "A known line with `needs:` accepts no finding that has only \
+    `seen with:`. Resume with more --time to minimize it, or remove `needs:` from the line.";
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Summary {
@@ -167,10 +169,13 @@ impl Summary {
         warnings
             .extend(BTreeSet::from_iter(fingerprints).iter().filter_map(|it| known.broad_line(it)));
 
+        let has_old_shard = state.headers.iter().any(|header| header.origin.is_none());
+        let mut notes = if has_old_shard { vec![Origin::UNKNOWN.into()] } else { Vec::new() };
+        if groups.iter().any(|group| group.may_become_known(known)) {
+            notes.push(NOT_MINIMIZED.into());
+        }
         let findings = groups.into_iter().zip(1..).map(|(it, number)| finding(it, number, known));
         let busy: f64 = state.spent.values().map(|spent| spent.seconds).sum();
-        let has_old_shard = state.headers.iter().any(|header| header.origin.is_none());
-        let notes = if has_old_shard { vec![Origin::UNKNOWN.into()] } else { Vec::new() };
 
         Self {
             origins: state.headers.iter().filter_map(|header| header.origin.clone()).collect(),

@@ -506,6 +506,11 @@ impl Group {
             || self.former_fingerprint().is_some_and(|former| known.mentions(former))
     }
 
+    /// Whether a line with `needs:` may yet accept it, once its faults have been minimized.
+    pub(crate) fn may_become_known(&self, known: &Known) -> bool {
+        !self.is_shrunk && !self.is_known(known) && self.is_mentioned(known)
+    }
+
     /// Returns what releases up to 2852b448 called these stale reads, if that was something else.
     fn former_fingerprint(&self) -> Option<&str> {
         if is_stale_read(&self.fingerprint) { self.alias.as_deref() } else { None }

@@ -23,6 +23,7 @@ use crate::search::state::record::{
     Line, Outcome, Played, Purpose, Record, Suspicion, UnknownCause,
 };
 use crate::search::state::stalls::Stall;
+use crate::search::{Archive, Summary};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
 const LOST: &str = "linearizable: lost write";
@@ -95,6 +96,20 @@ fn released_line_accepts_renamed_stale_reads_until_a_plain_one_joins_them() {
     let plain = record(EXPLORE, &workload(&[&["pause", "kill"]]), &[STALE_READ]);
     state.add(&Line::Run(Box::new(plain)));
     assert!(!state.findings.groups().iter().any(|group| group.is_known(&known)));
+}
+
+#[test]
+fn report_says_why_a_line_with_needs_does_not_accept_a_finding_yet() {
+    let place = tempfile::tempdir().unwrap();
+    let mut archive = Archive::open(&place.path().join("search"), false).unwrap();
+    let run = record(EXPLORE, &workload(&[&["kill"]]), &[LOST]);
+    archive.append(&Line::Run(Box::new(run))).unwrap();
+    let notes = |line: String| {
+        let file = place.path().join("known.txt");
+        std::fs::write(&file, line).unwrap();
+        Summary::of(&archive, &Known::read(&file).unwrap()).notes.len()
+    };
+    assert_eq!([format!("{LOST}; needs: kill"), LOST.into(), STALL.into()].map(notes), [1, 0, 0]);
 }
 
 #[test]

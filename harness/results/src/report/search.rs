@@ -16,6 +16,9 @@ use faultline_search::search::{Coverage, Finding, Note, Summary};
 use super::terminal::painted_rows;
 use super::{code_word, html, nights};
 
+/// The lines of a terminal that the findings may fill with their explanations.
+const SCREEN_LINES: usize = 50;
+
 /// A part of the page, in a form that every format can show.
 pub(super) struct Section<'a> {
     pub(super) title: String,
@@ -130,7 +133,19 @@ fn on_terminal(summary: &Summary) -> Vec<Section<'_>> {
     let items = Vec::from_iter((!unplayed.is_empty()).then(|| plain(unplayed)));
     sections.push(Section { title: "Never played".into(), items, listing: None });
     sections.retain(|section| !section.items.is_empty());
+    fit_on_screen(&mut sections);
     sections
+}
+
+/// Leaves the explanations to the reports, if they would push a finding off the screen.
+fn fit_on_screen(sections: &mut [Section<'_>]) {
+    let items = sections.iter().flat_map(|section| &section.items);
+    let lines: usize = items.map(|it| 1 + it.steps.len() + it.again.iter().len()).sum();
+    if lines > SCREEN_LINES {
+        for item in sections.iter_mut().flat_map(|section| &mut section.items) {
+            item.steps = &[];
+        }
+    }
 }
 
 fn findings(summary: &Summary) -> impl Iterator<Item = Section<'_>> {
@@ -336,4 +351,26 @@ fn notes<'a>(notes: &'a [Note]) -> Vec<Item<'a>> {
 
 fn plain<'a>(text: String) -> Item<'a> {
     Item { text, steps: &[], path: None, again: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn explanations_are_left_out_only_if_the_findings_do_not_fit_on_a_screen() {
+        let backtrace = vec![String::new(); 15];
+        let shown_steps = |findings: usize| {
+            let finding = |_| Section {
+                title: String::new(),
+                items: vec![Item { steps: &backtrace, ..plain(String::new()) }],
+                listing: None,
+            };
+            let mut sections = Vec::from_iter((0..findings).map(finding));
+            fit_on_screen(&mut sections);
+            Vec::from_iter(sections.iter().map(|it| it.items[0].steps.len()))
+        };
+        assert_eq!(shown_steps(3), [15; 3]);
+        assert_eq!(shown_steps(4), [0; 4]);
+    }
 }

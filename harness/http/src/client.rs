@@ -128,7 +128,11 @@ impl HttpClient {
         mut message: HttpMessage,
         deadline: Instant,
     ) -> Result<(HttpConnection, Response<Incoming>), NoResponse> {
-        if let Some(mut idle) = self.idle.remove(server).filter(|open| !open.sender.is_closed()) {
+        // Right after a response, a connection may refuse a request. A new one would lose the state
+        // that the server keeps for this one, such as its unacknowledged messages.
+        if let Some(mut idle) = self.idle.remove(server)
+            && within(deadline, idle.sender.ready()).await?.is_ok()
+        {
             calls::note_socket(idle.local);
             let sent = timeout_at(deadline, idle.sender.try_send_request(message)).await;
             message = match sent.map_err(|_| TimedOut)? {
@@ -351,4 +355,35 @@ async fn received(response: Response<Incoming>, scope: &Scope) -> Result<Scope, 
 fn with_causes(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(error.source(), |error| error.source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead, BufReader, Write};
+    use std::time::Duration;
+
+    use super::*;
+
+    /// Responds to the requests of one connection, and accepts no other.
+    fn serve_one_connection(listener: std::net::TcpListener) {
+        let (stream, _) = listener.accept().unwrap();
+        drop(listener);
+        for _ in BufReader::new(&stream).lines().map_while(Result::ok).filter(String::is_empty) {
+            (&stream).write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n1").unwrap();
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+    async fn request_right_after_a_response_keeps_its_connection() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        std::thread::spawn(move || serve_one_connection(listener));
+        let request = serde_json::from_value(serde_json::json!({ "url": url })).unwrap();
+        let mut client = HttpClient::default();
+        for number in 0..3_000 {
+            let deadline = Instant::now() + Duration::from_secs(60);
+            let response = client.ask(&request, &Scope::default(), deadline, true).await;
+            assert!(response.is_ok(), "request {number}");
+        }
+    }
 }

@@ -21,7 +21,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::NoResponse::{self, Disconnected, NotSent, TimedOut};
@@ -128,10 +128,8 @@ impl HttpClient {
         mut message: HttpMessage,
         deadline: Instant,
     ) -> Result<(HttpConnection, Response<Incoming>), NoResponse> {
-        // Right after a response, a connection may refuse a request. A new one would lose the state
-        // that the server keeps for this one, such as its unacknowledged messages.
         if let Some(mut idle) = self.idle.remove(server)
-            && within(deadline, idle.sender.ready()).await?.is_ok()
+            && idle.becomes_ready(deadline).await
         {
             calls::note_socket(idle.local);
             let sent = timeout_at(deadline, idle.sender.try_send_request(message)).await;
@@ -179,6 +177,14 @@ impl HttpConnection {
         let (sender, connection) =
             handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
         Ok(Self { sender, driver: AbortOnDropHandle::new(tokio::spawn(connection)), local })
+    }
+
+    /// Waits until it accepts a request, which it may not do right after a response. A new
+    /// connection would lose what the server keeps for this one, such as unacknowledged messages.
+    /// Half of the time is left for a new one, because the server may never read the last body.
+    async fn becomes_ready(&mut self, deadline: Instant) -> bool {
+        let time_left = deadline.saturating_duration_since(Instant::now());
+        matches!(timeout(time_left / 2, self.sender.ready()).await, Ok(Ok(())))
     }
 
     /// Says why the first request of the connection has no response.
@@ -384,6 +390,31 @@ mod tests {
             let deadline = Instant::now() + Duration::from_secs(60);
             let response = client.ask(&request, &Scope::default(), deadline, true).await;
             assert!(response.is_ok(), "request {number}");
+        }
+    }
+
+    /// Rejects one request on each connection, and then neither reads nor closes it.
+    fn reject_without_reading_bodies(listener: std::net::TcpListener) {
+        let mut open = Vec::new();
+        for mut stream in listener.incoming().map_while(Result::ok) {
+            BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+            stream.write_all(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n").unwrap();
+            open.push(stream);
+        }
+    }
+
+    #[tokio::test]
+    async fn connection_that_is_blocked_by_an_unread_body_is_replaced() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        std::thread::spawn(move || reject_without_reading_bodies(listener));
+        let mut client = HttpClient::default();
+        for bytes in [16 << 20, 1] {
+            let put = serde_json::json!({ "method": "PUT", "url": url, "text": "x".repeat(bytes) });
+            let request = serde_json::from_value(put).unwrap();
+            let deadline = Instant::now() + Duration::from_secs(10);
+            let response = client.ask(&request, &Scope::default(), deadline, true).await;
+            assert!(response.is_ok(), "{bytes} bytes");
         }
     }
 }

@@ -18,6 +18,7 @@ use super::{code_word, html, nights};
 
 /// The lines of a terminal that the findings may fill with their explanations.
 const SCREEN_LINES: usize = 50;
+const LEFT_OUT: &str = "The explanations do not fit on a screen: see report.html.\n";
 
 /// A part of the page, in a form that every format can show.
 pub(super) struct Section<'a> {
@@ -39,12 +40,23 @@ pub(super) struct Item<'a> {
 
 /// Returns the page for the terminal. The verdict comes last, where the user looks.
 pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> String {
+    // A pass must say all that it did not show. After a failure, that would push the findings off
+    // the screen.
+    let mut text = match summary.exit_code {
+        ExitCode::Violation => fit_on_screen(failure_sections(summary), directory),
+        _ => in_plain_text(&sections(summary), directory),
+    };
+    text.extend(tested(summary).map(|sentence| format!("{}\n", line(&sentence))));
+    text + &search_line(summary, screen)
+}
+
+fn in_plain_text(sections: &[Section<'_>], directory: &Path) -> String {
     let mut text = String::new();
-    for Section { title, items, listing } in on_terminal(summary) {
-        text += &format!("{}\n", line(&title));
+    for Section { title, items, listing } in sections {
+        text += &format!("{}\n", line(title));
         for item in items {
             let path = item.path.map(|path| format!(" {}", directory.join(path).display()));
-            text += &format!("  {}\n", line(&(item.text + &path.unwrap_or_default())));
+            text += &format!("  {}\n", line(&(item.text.clone() + &path.unwrap_or_default())));
             text.extend(item.steps.iter().map(|step| format!("    - {}\n", line(step))));
             if let Some(command) = item.again {
                 text += &format!("    again: {}\n", line(&command));
@@ -53,8 +65,7 @@ pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> S
         text.extend(message(listing.unwrap_or_default()).lines().map(|it| format!("    {it}\n")));
         text += "\n";
     }
-    text.extend(tested(summary).map(|sentence| format!("{}\n", line(&sentence))));
-    text + &search_line(summary, screen)
+    text
 }
 
 /// Returns the sentences that say what was tested.
@@ -119,12 +130,7 @@ fn sections(summary: &Summary) -> Vec<Section<'_>> {
     warnings(summary).into_iter().chain(findings(summary)).chain(lists(summary, true)).collect()
 }
 
-/// A pass must say all that it did not show. After a failure, that would push the findings off the
-/// screen.
-fn on_terminal(summary: &Summary) -> Vec<Section<'_>> {
-    if summary.exit_code != ExitCode::Violation {
-        return sections(summary);
-    }
+fn failure_sections(summary: &Summary) -> Vec<Section<'_>> {
     let mut sections = Vec::from_iter(warnings(summary));
     sections.extend(findings(summary).map(|it| Section { listing: None, ..it }));
     sections.push(suspicions(summary));
@@ -133,19 +139,20 @@ fn on_terminal(summary: &Summary) -> Vec<Section<'_>> {
     let items = Vec::from_iter((!unplayed.is_empty()).then(|| plain(unplayed)));
     sections.push(Section { title: "Never played".into(), items, listing: None });
     sections.retain(|section| !section.items.is_empty());
-    fit_on_screen(&mut sections);
     sections
 }
 
 /// Leaves the explanations to the reports, if they would push a finding off the screen.
-fn fit_on_screen(sections: &mut [Section<'_>]) {
-    let items = sections.iter().flat_map(|section| &section.items);
-    let lines: usize = items.map(|it| 1 + it.steps.len() + it.again.iter().len()).sum();
-    if lines > SCREEN_LINES {
-        for item in sections.iter_mut().flat_map(|section| &mut section.items) {
-            item.steps = &[];
-        }
+fn fit_on_screen(mut sections: Vec<Section<'_>>, directory: &Path) -> String {
+    let whole = in_plain_text(&sections, directory);
+    let is_explained = sections.iter().flat_map(|it| &it.items).any(|it| !it.steps.is_empty());
+    if !is_explained || whole.lines().count() <= SCREEN_LINES {
+        return whole;
     }
+    for item in sections.iter_mut().flat_map(|section| &mut section.items) {
+        item.steps = &[];
+    }
+    in_plain_text(&sections, directory) + LEFT_OUT
 }
 
 fn findings(summary: &Summary) -> impl Iterator<Item = Section<'_>> {
@@ -357,20 +364,19 @@ fn plain<'a>(text: String) -> Item<'a> {
 mod tests {
     use super::*;
 
+    /// Returns the text of findings that take three lines each, and their explanations.
+    fn shown(findings: usize, explanation_lines: usize) -> String {
+        let steps = vec!["frame".to_string(); explanation_lines];
+        let items = std::iter::repeat_with(|| Item { steps: &steps, ..plain("crash".into()) });
+        let sections =
+            items.map(|item| Section { title: "Finding".into(), items: vec![item], listing: None });
+        fit_on_screen(sections.take(findings).collect(), Path::new(""))
+    }
+
     #[test]
     fn explanations_are_left_out_only_if_the_findings_do_not_fit_on_a_screen() {
-        let backtrace = vec![String::new(); 15];
-        let shown_steps = |findings: usize| {
-            let finding = |_| Section {
-                title: String::new(),
-                items: vec![Item { steps: &backtrace, ..plain(String::new()) }],
-                listing: None,
-            };
-            let mut sections = Vec::from_iter((0..findings).map(finding));
-            fit_on_screen(&mut sections);
-            Vec::from_iter(sections.iter().map(|it| it.items[0].steps.len()))
-        };
-        assert_eq!(shown_steps(3), [15; 3]);
-        assert_eq!(shown_steps(4), [0; 4]);
+        assert_eq!(shown(2, 22).lines().count(), SCREEN_LINES);
+        assert_eq!(shown(2, 23), shown(2, 0) + LEFT_OUT);
+        assert!(!shown(20, 0).contains(LEFT_OUT));
     }
 }

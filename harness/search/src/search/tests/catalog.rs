@@ -288,6 +288,7 @@ fn victim_misses_the_writes_of_others_and_returns_before_the_kill_if_there_is_an
     let needed = all.iter().find(|it| it.name.ends_with("as another node is killed")).unwrap();
     assert_eq!(needed.steps[2]["until"]["served"]["without"], "$victim");
     assert_eq!(needed.steps[3]["heal"], "$victim");
+    assert_eq!(needed.steps[5]["inject"][0]["kill"]["node"], "$other");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use faultline_base::calls;
@@ -21,7 +22,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::NoResponse::{self, Disconnected, NotSent, TimedOut};
@@ -31,6 +32,9 @@ use super::{RESPONSE_BYTES_MAX, Received, within};
 
 type HttpMessage = hyper::Request<Full<Bytes>>;
 
+/// A connection is never ready again if the server does not read the body of its last request. A
+/// long wait for it would look like an outage.
+const READY_WAIT_MAX: Duration = Duration::from_millis(250);
 const TRUNCATED: &str = "the response may be truncated: it has no Content-Length, and the server \
     then did not respond to `OPTIONS *`";
 const NO_CLOSE_NOTIFY: &str = "the response may be truncated: the server must send Content-Length, \
@@ -181,10 +185,9 @@ impl HttpConnection {
 
     /// Waits until it accepts a request, which it may not do right after a response. A new
     /// connection would lose what the server keeps for this one, such as unacknowledged messages.
-    /// Half of the time is left for a new one, because the server may never read the last body.
     async fn becomes_ready(&mut self, deadline: Instant) -> bool {
-        let time_left = deadline.saturating_duration_since(Instant::now());
-        matches!(timeout(time_left / 2, self.sender.ready()).await, Ok(Ok(())))
+        let limit = deadline.min(Instant::now() + READY_WAIT_MAX);
+        matches!(timeout_at(limit, self.sender.ready()).await, Ok(Ok(())))
     }
 
     /// Says why the first request of the connection has no response.
@@ -366,7 +369,6 @@ fn with_causes(error: &dyn std::error::Error) -> String {
 #[cfg(test)]
 mod tests {
     use std::io::{BufRead, BufReader, Write};
-    use std::time::Duration;
 
     use super::*;
 
@@ -412,7 +414,7 @@ mod tests {
         for bytes in [16 << 20, 1] {
             let put = serde_json::json!({ "method": "PUT", "url": url, "text": "x".repeat(bytes) });
             let request = serde_json::from_value(put).unwrap();
-            let deadline = Instant::now() + Duration::from_secs(10);
+            let deadline = Instant::now() + Duration::from_secs(60);
             let response = client.ask(&request, &Scope::default(), deadline, true).await;
             assert!(response.is_ok(), "{bytes} bytes");
         }

@@ -27,7 +27,7 @@ use crate::shrink::{FORMER_STALE_READ, Rate};
 /// The most scenarios that are listed as not reached.
 const MISSED_MAX: usize = 10;
 const NOT_MINIMIZED: &str = "A known line with `needs:` accepts no finding that has only \
-    `seen with:`, because its cause may be another. If it reproduces, more --time minimizes it.";
+    `seen with:`, because its cause may be another. --resume with more --time may minimize it.";
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Summary {

@@ -2,7 +2,7 @@
 
 A connection is a consumer, and counts its own deliveries. Each partition has one message in flight,
 which returns when its consumer disconnects. `hiding` gives the first message of the last partition
-to a consumer without sending it.
+to a consumer without sending it, and again if that consumer crashes with another message.
 """
 import collections
 import http.server
@@ -20,6 +20,7 @@ class Consumer(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     wbufsize = -1
     deliveries = 0
+    holds_hidden = False
 
     def log_message(self, *_):
         pass
@@ -29,7 +30,10 @@ class Consumer(http.server.BaseHTTPRequestHandler):
             super().handle()
         finally:
             with guard:
-                for number in [it for it, (holder, _) in holders.items() if holder is self]:
+                held = [it for it, (holder, _) in holders.items() if holder is self]
+                if self.holds_hidden and len(held) > 1:
+                    state["hides"] = True
+                for number in held:
                     del holders[number]
 
     def do_POST(self):
@@ -49,6 +53,7 @@ class Consumer(http.server.BaseHTTPRequestHandler):
                 holders[number] = self, self.deliveries
                 if number == PARTITIONS - 1 and state["hides"]:
                     state["hides"] = False
+                    self.holds_hidden = True
                     return None
                 return [self.deliveries, messages[0]]
         return None

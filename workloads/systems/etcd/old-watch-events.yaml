@@ -16,5 +16,9 @@ faults:
       - name: { behind: follower }
         for: 3s
         all_of: [partition: { isolate: $behind, clients: true, mode: reject }]
-      - { for: 5s, all_of: [messages: { type: install_snapshot, to: $behind, delay: 2s }] }
+      - for: 5s
+        all_of:
+          - messages: { type: install_snapshot, to: $behind, delay: 2s }
+          # The watches must resume before the entries after the snapshot arrive.
+          - messages: { type: append_entries, to: $behind, delay: 300ms }
 checks: [stream, election-safety, state-digests]

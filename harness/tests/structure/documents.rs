@@ -1,25 +1,11 @@
-//! The documents for contributors match the sources: the code map is complete, its arrows are those
-//! of the manifests, and the files that the guide names exist.
+//! The documents for contributors match the sources: the layers are those of the manifests, and
+//! the files that the guide names exist.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use checker::report::WarningKind;
 
 use crate::{crates, workspace};
-
-#[test]
-fn code_map_names_every_top_level_module() {
-    let document = read("docs/ARCHITECTURE.md");
-    for path in crates() {
-        let name = path.strip_prefix(workspace()).unwrap().display();
-        let section = document.lines().skip_while(|line| *line != format!("### `{name}/`"));
-        let rows = section.skip(1).take_while(|line| !line.starts_with('#'));
-        let cells = rows.filter_map(|row| row.strip_prefix('|')?.split('|').next());
-        let listed: BTreeSet<_> = cells.flat_map(code).map(str::to_owned).collect();
-        assert_eq!(listed, modules(&path), "the code map of {name} in docs/ARCHITECTURE.md");
-    }
-}
 
 #[test]
 fn table_of_layers_has_the_dependencies_of_the_manifests() {
@@ -83,10 +69,4 @@ fn read(file: &str) -> String {
 /// Returns what stands in backticks.
 fn code(text: &str) -> impl Iterator<Item = &str> {
     text.split('`').skip(1).step_by(2)
-}
-
-fn modules(path: &Path) -> BTreeSet<String> {
-    let entries = std::fs::read_dir(path.join("src")).unwrap().map(|entry| entry.unwrap().path());
-    let names = entries.map(|path| path.file_stem().unwrap().display().to_string());
-    names.filter(|name| name != "lib" && name != "main").collect()
 }

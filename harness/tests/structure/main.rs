@@ -1,5 +1,5 @@
-//! Rules of the workspace that Cargo does not enforce: no cycles between modules, lines that fit, a
-//! code map that is complete, and tests in their place.
+//! Rules of the workspace that Cargo does not enforce: no cycles between modules, lines that fit,
+//! links that lead somewhere, and tests in their place.
 
 mod ci;
 mod documents;

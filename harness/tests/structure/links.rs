@@ -1,7 +1,4 @@
 //! Links between documents lead to files and headings that exist.
-//!
-//! A section that moves leaves a forwarding anchor (`<a id="…">`) behind, for links from outside
-//! the repository. Our own links must name the heading, or the reader needs a second click.
 
 use std::path::{Path, PathBuf};
 
@@ -12,19 +9,17 @@ fn links_of_documents_lead_somewhere() {
     let documents = files(&workspace(), &["md"]);
     let broken: Vec<_> = documents.iter().flat_map(|path| broken_links(path)).collect();
     let broken = broken.join("\n");
-    assert!(broken.is_empty(), "these links lead nowhere, or to a forwarding anchor:\n{broken}");
+    assert!(broken.is_empty(), "these links lead nowhere:\n{broken}");
 }
 
 #[test]
 fn site_has_every_page_and_needs_nothing_else() {
     let directory = workspace().join("docs");
     let summary = std::fs::read_to_string(directory.join("SUMMARY.md")).unwrap();
-    let book = std::fs::read_to_string(directory.join("book.toml")).unwrap();
     for page in files(&directory, &["md"]) {
         let name = page.file_name().unwrap().to_str().unwrap();
         let listed = name == "SUMMARY.md" || summary.contains(&format!("({name})"));
-        let redirected = book.contains(&format!("\"/{}\" =", name.replace(".md", ".html")));
-        assert!(listed || redirected, "docs/SUMMARY.md lacks {name}");
+        assert!(listed, "docs/SUMMARY.md lacks {name}");
         let outside = prose(&std::fs::read_to_string(&page).unwrap()).contains("](../");
         assert!(!outside, "docs/{name} links to a file outside of docs/, which the site lacks");
     }
@@ -46,14 +41,6 @@ fn missing_files_and_headings_are_found() {
     let broken = broken_links(&bad);
     assert_eq!(broken.len(), 3, "{broken:?}");
     assert!(broken[1].ends_with("bad.md: other.md#kill"), "{broken:?}");
-}
-
-#[test]
-fn links_to_forwarding_anchors_are_found() {
-    let directory = tempfile::tempdir().unwrap();
-    let page = directory.path().join("page.md");
-    std::fs::write(&page, "<a id=\"old\"></a>\n\n# New\n\n[a](#new) [b](#old)\n").unwrap();
-    assert_eq!(broken_links(&page), [format!("  {}: #old", page.display())]);
 }
 
 /// The links of a document to files or headings that do not exist.

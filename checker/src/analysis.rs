@@ -2,7 +2,7 @@
 //!
 //! [`analyze`] is the entry. `run.rs` reads a run directory, which names its model and its checks.
 //! `bare.rs` reads a history file, whose model may have to be guessed. Both go on to `evaluate.rs`,
-//! which runs the checks. `outcome.rs` explains the types of the result.
+//! which runs the checks.
 
 mod active_faults;
 mod ambiguity;
@@ -11,6 +11,7 @@ mod certify;
 mod error;
 mod evaluate;
 mod injected_statuses;
+mod judgement;
 mod lost_responses;
 mod other_keys;
 mod outages;
@@ -18,8 +19,6 @@ mod outcome;
 mod proof_errors;
 mod readings;
 mod run;
-mod run_file;
-mod run_verdict;
 mod run_warnings;
 mod system_file;
 mod unknown;
@@ -30,44 +29,38 @@ use checker_algorithms::linearizability;
 pub use checker_algorithms::linearizability::Limits;
 use checker_base::history::History;
 use checker_base::models::{InitialValues, Model};
-use checker_base::report::Report;
-pub use checker_run_checks::faults_effective::RuleExpectation;
+use checker_base::options::Options;
+use checker_base::report::CheckReport;
+use checker_base::specification::{ObjectConsistency, Specification};
+use checker_base::verdict::Verdict;
 
 pub use self::error::Error;
-#[doc(hidden)]
+pub use self::judgement::Judgement;
 pub use self::outages::Outages;
-pub use self::outcome::{Analysis, Judged};
-pub use self::run_file::{RUN_FORMAT, read_demands};
-pub use self::run_verdict::RunVerdict;
+pub use self::outcome::Analysis;
 pub use self::unknown::Unknown;
-use crate::checks;
-pub use crate::checks::plan::{CheckPlan, CheckPlan as JudgePlan, Expectations};
+use crate::checks::{self, guard};
 pub use crate::checks::{Class, check_names, violation_groups};
 use crate::prepare;
-use crate::properties::guard;
-#[expect(deprecated, reason = "released")]
-pub use crate::settings::Question;
-use checker_base::specification::{ObjectConsistency, Specification};
-use checker_base::verdict::{CheckReport, Verdict};
-
-pub use crate::settings::{AnalysisOptions, AnalysisOptions as JudgeOptions, Settings};
-
-/// Forwards to [`analyze`], and drops its warnings.
-pub fn judge(path: &Path, settings: &AnalysisOptions) -> Result<Judged, Error> {
-    analyze(path, &settings.clone().into()).map(|analysis| analysis.judged)
-}
+pub use crate::settings::Settings;
 
 /// Checks a run directory or a history file.
 pub fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
-    if path.is_dir() { run::check(path, settings) } else { bare::analyze(path, &settings.merged()) }
+    if path.is_dir() { run::check(path, settings) } else { bare::analyze(path, settings) }
 }
 
 /// Checks a history against a model, within the limits of [`Limits::default`].
 ///
 /// Operations that the model does not have must not be in it: see [`fits`].
 pub fn check(history: &History, model: Model) -> CheckReport {
+    check_with(history, model, &Options::default())
+}
+
+/// Like [`check`], with options such as the total of a bank or the time to live of a lease.
+pub fn check_with(history: &History, model: Model, options: &Options) -> CheckReport {
+    let settings = Settings { options: options.clone(), ..Settings::default() };
     match prepare::named(history, model) {
-        Ok(history) => checks::check_model(&history, model, &Settings::default()).into(),
+        Ok(history) => checks::check_model(&history, model, &settings),
         Err(reason) => CheckReport::new(model.name(), Verdict::Unknown, reason),
     }
 }
@@ -118,9 +111,9 @@ pub fn check_object<S: Specification + Sync>(history: &History, specification: &
         Ok(history) => {
             linearizability::check_custom(&history, specification, consistency, &limits, false).0
         }
-        Err(reason) => Report::new(consistency.name(), Verdict::Unknown, reason),
+        Err(reason) => CheckReport::new(consistency.name(), Verdict::Unknown, reason),
     };
-    guard::isolated(consistency.name(), check).unwrap_or_else(|report| *report).into()
+    guard::isolated(consistency.name(), check).unwrap_or_else(|report| *report)
 }
 
 /// Checks that the model can read every operation and its values. The error names the first line
@@ -130,7 +123,6 @@ pub fn fits(history: &History, model: Model) -> Result<(), String> {
 }
 
 /// Whether some model reads a field of this name, such as `owner`.
-#[doc(hidden)]
 pub fn is_model_field(name: &str) -> bool {
     Model::all().any(|model| prepare::uses_field(model, name))
 }

@@ -9,7 +9,6 @@ use checker_base::history::{History, Outcome};
 use checker_base::trace::{Event, Trace};
 use checker_base::verdict::{FaultReport, Verdict};
 use checker_run_checks::consensus::split_votes;
-use checker_run_checks::faults_effective;
 
 /// Steps of the protocol. Each is also recorded together with the faults active at that moment.
 const STEPS: [&str; 8] = [
@@ -48,7 +47,7 @@ pub fn situations(faults: &[&str]) -> Vec<String> {
 
 /// Returns the situations that a run reached, as [`situations`] names them.
 pub fn reached(history: &History, traces: &[Trace]) -> BTreeSet<String> {
-    let faults = faults_effective::faults(history);
+    let faults = checker_timeline::faults::faults(history);
     let faults = active(&faults);
     let mut situations = BTreeSet::new();
     let mut timelines: BTreeMap<&str, Timeline> = BTreeMap::new();

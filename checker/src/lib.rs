@@ -50,9 +50,8 @@
 //!
 //! # Stability
 //!
-//! The items on this page are the API. The modules of the crate are public for the `faultline`
-//! binary and hidden from the documentation. Their items that `.ci/released-api` lists keep
-//! compiling. Any other may change.
+//! The manual (`docs/library.md`) names the items that later releases keep. The hidden modules are
+//! public only for the `faultline` binary, and may change in any release.
 #![warn(missing_docs)]
 
 #[doc(hidden)]
@@ -62,43 +61,41 @@ pub mod certificate;
 mod checks;
 #[doc(hidden)]
 pub mod coverage;
-#[doc(hidden)]
 pub mod fingerprint;
 #[doc(hidden)]
 pub mod mutation;
 #[doc(hidden)]
 pub mod online;
 mod prepare;
-#[doc(hidden)]
-pub mod properties;
 mod settings;
 
 #[doc(hidden)]
 pub use checker_algorithms::{linearizability, transactions};
 #[doc(hidden)]
-pub use checker_base::{
-    history, input, models, nemesis, report, sort, specification, trace, verdict,
-};
-
+pub use checker_base::{history, input, models, nemesis, report, specification, trace, verdict};
 #[doc(hidden)]
-pub use analysis as judge;
+pub use checker_history_checks as history_checks;
+#[doc(hidden)]
+pub use checker_run_checks as run_checks;
+#[doc(hidden)]
+pub use checker_timeline as timeline;
+
 pub use analysis::{
-    Analysis, AnalysisOptions, Error as CheckError, Judged, Limits, Settings, analyze, check,
-    check_object, fits,
+    Analysis, Error as CheckError, Judgement, Limits, Settings, analyze, check, check_object,
+    check_with, fits,
 };
 pub use certificate::{
-    Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,
+    Accepted, Certificate, Error as CertificateError, Fingerprint, Limit, Refusal, VerifyLimits,
 };
+pub use checker_base::options::{Guarantee, Options};
+pub use checker_run_checks::incidents::Incident;
 pub use history::{
     Error as ReadError, Event, EventType, FieldMap, Format, History, OpenOperation, Outcome,
     Process, Recorder, View,
 };
 pub use input::InputLimits;
 pub use models::{InitialValues, Model};
-#[doc(hidden)]
-pub use mutation as power;
-pub use properties::{CheckOptions, Options};
-pub use settings::AnalysisOptions as JudgeOptions;
+pub use report::{CheckReport, OperationReport, Violation, Warning};
 pub use specification::{Call, Specification};
 pub use transactions::Consistency;
-pub use verdict::{CheckReport, ExitCode, Judgement, OperationReport, Verdict, Violation};
+pub use verdict::{ExitCode, Verdict};

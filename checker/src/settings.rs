@@ -1,6 +1,5 @@
 //! The settings of [`analyze`](crate::analyze).
 
-use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use checker_algorithms::linearizability::Limits;
@@ -8,15 +7,10 @@ use checker_algorithms::transactions::Consistency;
 use checker_base::history::{FieldMap, ReadOptions};
 use checker_base::input::InputLimits;
 use checker_base::models::Model;
-use checker_base::options::CheckOptions;
+use checker_base::options::Options;
 use checker_base::specification::CustomObject;
 
-use crate::properties;
-
 /// How to check a history. Start with the default, and assign to its fields.
-///
-/// The fields of [`AnalysisOptions`] are fields of the settings too: `model`, `consistency`,
-/// `limits`, `certify` and others.
 ///
 /// ```
 /// let mut settings = checker::Settings::default();
@@ -27,13 +21,24 @@ use crate::properties;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Settings {
-    /// Holds the other fields: `settings.base.model` is `settings.model`. Each of its `options`
-    /// applies unless [`Settings::options`] sets the same one.
-    pub base: AnalysisOptions,
+    /// The model of a bare history, guessed from its operations if missing. A run names its own.
+    pub model: Option<Model>,
+    /// The objects of [`Model::Described`], which a run has in a file of its own.
+    pub object: Option<Arc<CustomObject>>,
+    /// The consistency that transactions must have.
+    pub consistency: Consistency,
     /// The options of the checks of a history file. A run directory has its own.
-    pub options: CheckOptions,
+    pub options: Options,
     /// The names that a history file has for fields.
     pub fields: FieldMap,
+    /// Limits of time and memory.
+    pub limits: Limits,
+    /// Limits of the size of what is read.
+    pub input_limits: InputLimits,
+    /// Whether to make a certificate.
+    pub certify: bool,
+    /// Whether to run mutation testing. A run that expects a score always does.
+    pub measure_power: bool,
 }
 
 impl Settings {
@@ -49,60 +54,4 @@ impl Settings {
     pub(crate) fn object_of(&self, model: Model) -> Option<&CustomObject> {
         if model == Model::Described { self.object.as_deref() } else { None }
     }
-
-    /// Moves `base.options` into `options`, where the checks read them.
-    pub(crate) fn merged(&self) -> Self {
-        let mut merged = self.clone();
-        merged.options.fill_from(&std::mem::take(&mut merged.base.options));
-        merged
-    }
 }
-
-impl From<AnalysisOptions> for Settings {
-    fn from(mut base: AnalysisOptions) -> Self {
-        Self {
-            options: std::mem::take(&mut base.options).into(),
-            base,
-            fields: FieldMap::default(),
-        }
-    }
-}
-
-impl Deref for Settings {
-    type Target = AnalysisOptions;
-
-    fn deref(&self) -> &AnalysisOptions {
-        &self.base
-    }
-}
-
-impl DerefMut for Settings {
-    fn deref_mut(&mut self) -> &mut AnalysisOptions {
-        &mut self.base
-    }
-}
-
-/// The main fields of [`Settings`]. Set them there.
-#[derive(Clone, Debug, Default)]
-pub struct AnalysisOptions {
-    /// The model of a bare history, guessed from its operations if missing. A run names its own.
-    pub model: Option<Model>,
-    /// The objects of [`Model::Described`], which a run has in a file of its own.
-    pub object: Option<Arc<CustomObject>>,
-    /// The consistency that transactions must have.
-    pub consistency: Consistency,
-    /// The options of the checks of a history file. [`Settings::options`] takes precedence.
-    pub options: properties::Options,
-    /// Limits of time and memory.
-    pub limits: Limits,
-    /// Limits of the size of what is read.
-    pub input_limits: InputLimits,
-    /// Whether to make a certificate.
-    pub certify: bool,
-    /// Whether to run mutation testing. A run that expects a score always does.
-    pub measure_power: bool,
-}
-
-/// The name of [`AnalysisOptions`] in commit aaf388e.
-#[deprecated(note = "renamed to `AnalysisOptions`")]
-pub type Question = AnalysisOptions;

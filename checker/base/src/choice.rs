@@ -8,14 +8,14 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::history::{History, Outcome, Recorded, Shape, ValueId, View, field_name};
 use crate::models::names::{canonical, own_name};
 use crate::models::{Family, Model, appends_to_strings};
-use crate::options::CheckOptions;
+use crate::options::Options;
 
 /// The model that the evidence points to.
 #[derive(Clone, Debug)]
 pub struct Choice {
     pub model: Model,
     /// The options of the user, and those that the evidence implies.
-    pub options: CheckOptions,
+    pub options: Options,
     /// What was assumed, if it demands less than the names of the operations do.
     pub assumption: Option<String>,
     /// A weaker model to which some evidence points. A violation must be one of it, too.
@@ -28,7 +28,7 @@ pub struct Choice {
 #[derive(Clone, Debug)]
 pub struct Rival {
     pub model: Model,
-    pub options: CheckOptions,
+    pub options: Options,
     /// What points to it.
     pub evidence: &'static str,
     /// The options of the command line that choose it.
@@ -56,18 +56,18 @@ const SHORTEST_LEASE_NS: u64 = 1_000_000_000;
 impl Model {
     /// Returns the model that fits the operations of a history, their values and their fields.
     pub fn guess(history: &History) -> Self {
-        Choice::of(history, &CheckOptions::default()).model
+        Choice::of(history, &Options::default()).model
     }
 }
 
 impl Choice {
     /// Takes the model that the user gave.
-    pub fn given(model: Model, options: &CheckOptions) -> Self {
+    pub fn given(model: Model, options: &Options) -> Self {
         Self { model, options: options.clone(), assumption: None, rival: None, stronger: None }
     }
 
     /// Guesses the model.
-    pub fn of(history: &History, options: &CheckOptions) -> Self {
+    pub fn of(history: &History, options: &Options) -> Self {
         let model = by_options(history, options).unwrap_or_else(|| Model::of_operations(history));
         let mut choice = Self::given(model, options);
         match model {
@@ -90,20 +90,20 @@ impl Choice {
             Model::Counter => (Model::EventualCounter, "--model eventual-counter"),
             _ => (Model::SetFull, r#"--model set-full --options '{"eventual":true}'"#),
         };
-        let is_refused = self.options.names().contains("eventual") && !self.options.eventual;
+        let is_refused = self.options.eventual == Some(false);
         if is_refused || self.options.linearizable || !knows_all_functions(history, model) {
             return;
         }
 
         let mut options = self.options.clone();
-        options.eventual = true;
+        options.eventual = Some(true);
         let finals = history.field("final");
         let has_finals = (0..history.operations().len()).any(|place| finals.is_set(place));
         let has_unmarked_finals = || self.model == model && waits_for_last_reads(history);
-        let is_eventual = self.options.eventual || has_finals || has_unmarked_finals();
+        let is_eventual = self.options.is_eventual() || has_finals || has_unmarked_finals();
         if is_eventual {
             let strict = if model == Model::SetFull { Model::Set } else { Model::Counter };
-            self.assumption = if self.options.eventual {
+            self.assumption = if self.options.is_eventual() {
                 None
             } else {
                 Some(format!(
@@ -157,7 +157,7 @@ fn knows_all_functions(history: &History, model: Model) -> bool {
 }
 
 /// Returns the first model that uses one of the options and can read the history.
-fn by_options(history: &History, options: &CheckOptions) -> Option<Model> {
+fn by_options(history: &History, options: &Options) -> Option<Model> {
     let names = options.names();
     let given =
         BY_OPTION.iter().filter(|(options, _)| options.iter().any(|name| names.contains(*name)));

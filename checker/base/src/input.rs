@@ -14,6 +14,7 @@ use rustix::pipe::SpliceFlags;
 
 /// How much a reader accepts. What exceeds a limit is refused, never cut short.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct InputLimits {
     /// The size of a history in bytes, after unpacking. 16 GiB by default.
     pub bytes: u64,

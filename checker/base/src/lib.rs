@@ -1,7 +1,7 @@
 //! What all layers of Faultline's checker share: histories and their readers, models, options and
 //! reports.
 //!
-//! This crate has no stable API. Use the crate `faultline-checker`, which re-exports its released
+//! This crate has no stable API. Use the crate `faultline-checker`, which re-exports the promised
 //! items.
 
 // The crate is internal, so it is documented with its private items.
@@ -20,7 +20,6 @@ pub mod options;
 pub mod proof;
 pub mod quantiles;
 pub mod report;
-pub mod sort;
 pub mod specification;
 pub mod text;
 pub mod trace;

@@ -36,7 +36,7 @@ impl Quantiles {
         self.values.iter().find(|(known, _)| *known == name).map(|(_, value)| *value)
     }
 
-    /// Writes the metrics of the report.
+    /// Writes the figures of the report.
     pub fn json(&self) -> Value {
         let each = self.values.iter().map(|(name, value)| (name.to_string(), Value::from(*value)));
         let mut all: Map<String, Value> = each.collect();

@@ -110,6 +110,7 @@ pub trait Specification {
 
 /// An operation that took effect, or may have.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct Call<'a> {
     /// The name of the operation, as recorded.
     pub f: &'a str,
@@ -122,7 +123,17 @@ pub struct Call<'a> {
     pub is_refused: bool,
 }
 
-impl Call<'_> {
+impl<'a> Call<'a> {
+    /// Creates an operation that was not refused.
+    pub fn new(f: &'a str, argument: &'a Value, result: Option<&'a Value>) -> Self {
+        Self { f, argument, result, is_refused: false }
+    }
+
+    /// Says whether it was refused.
+    pub fn refused(self, is_refused: bool) -> Self {
+        Self { is_refused, ..self }
+    }
+
     /// Whether it returned this value, as far as anybody knows.
     pub fn may_return(&self, value: impl Into<Value>) -> bool {
         self.result.is_none_or(|result| *result == value.into())
@@ -182,9 +193,6 @@ impl ObjectConsistency {
         }
     }
 }
-
-/// The released name of [`CustomObject`].
-pub type DescribedObject = CustomObject;
 
 /// A custom object. The caller parses its file, because this crate reads no YAML.
 #[derive(Clone)]

@@ -12,11 +12,6 @@ pub use self::event::{Event, Hash, Line, Position};
 pub use self::line::TraceLine;
 use crate::history::{lines, read_decompressed};
 use crate::input::InputLimits;
-use crate::sort::SharedSort;
-
-/// The name of [`TraceLine`] in commit aaf388e.
-#[deprecated(note = "renamed to `TraceLine`")]
-pub type Written = TraceLine;
 
 /// The trace of an incarnation of a node.
 #[derive(Clone, Debug, PartialEq)]
@@ -60,12 +55,7 @@ pub enum Error {
 
 /// Reads all traces of a directory, sorted by node and incarnation. An incomplete last line is
 /// ignored, because the node may have been killed while writing it.
-pub fn read_dir(dir: &Path) -> Result<Vec<Trace>, Error> {
-    read_dir_with(dir, &InputLimits::default())
-}
-
-/// Like [`read_dir`], with other limits for each file.
-pub fn read_dir_with(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Error> {
+pub fn read_dir(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Error> {
     let io = |source| Error::Io { path: dir.to_path_buf(), source };
     let mut traces = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(io)? {
@@ -79,7 +69,7 @@ pub fn read_dir_with(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Err
             traces.push(read(&plain, limits)?);
         }
     }
-    traces.shared_sort_by(|a, b| (&a.node, a.incarnation).cmp(&(&b.node, b.incarnation)));
+    traces.sort_by(|a, b| (&a.node, a.incarnation).cmp(&(&b.node, b.incarnation)));
     Ok(traces)
 }
 
@@ -138,7 +128,7 @@ mod tests {
     fn check(name: &str, text: &str, expected: Result<usize, &str>) {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join(name), text).unwrap();
-        match (read_dir(dir.path()), expected) {
+        match (read_dir(dir.path(), &InputLimits::default()), expected) {
             (Ok(traces), Ok(count)) => assert_eq!(traces[0].lines.len(), count, "{text}"),
             (Err(error), Err(words)) => {
                 assert!(error.to_string().contains(words), "{error}");

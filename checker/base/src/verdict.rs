@@ -1,9 +1,8 @@
-//! Verdicts and reports of checks, how verdicts merge, and the table of exit codes.
+//! Verdicts, how they merge, the table of exit codes, and the summaries of faults and operations.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use strum::EnumMessage;
 
 /// The verdict of a check. Unknown is never a pass.
@@ -74,24 +73,9 @@ impl From<Verdict> for ExitCode {
     }
 }
 
-/// The result of all checks of a run or history: the content of `verdict.json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Judgement {
-    /// All checks merged.
-    pub verdict: Verdict,
-    /// All checks, in the order of the report.
-    pub checks: Vec<CheckReport>,
-    /// All faults of the history.
-    pub faults: Vec<FaultReport>,
-    /// The number of operations by kind and outcome.
-    pub operations: BTreeMap<String, OutcomeCounts>,
-    /// Why operations did not succeed, the most frequent reason first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub failures: Vec<FailureReason>,
-}
-
 /// A reason why operations did not succeed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct FailureReason {
     /// The recorded error, with `…` for every number but error codes. Empty if none was recorded.
     pub reason: String,
@@ -108,73 +92,9 @@ impl FailureReason {
     }
 }
 
-/// The report of one check.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct CheckReport {
-    /// Name of the check, as in a workload: `linearizable`, `election-safety`, …
-    pub name: String,
-    /// The verdict.
-    pub verdict: Verdict,
-    /// What was checked, or why nothing could be, in one line.
-    pub detail: String,
-    /// The violations of an invalid verdict, the most important first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub violations: Vec<Violation>,
-    /// Counts and measurements by name. A name ends with its unit (`docs/checks.md`).
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub figures: BTreeMap<String, Value>,
-}
-
-impl CheckReport {
-    /// Creates a report without violations.
-    pub fn new(name: impl Into<String>, verdict: Verdict, detail: impl Into<String>) -> Self {
-        Self {
-            name: name.into(),
-            verdict,
-            detail: detail.into(),
-            violations: Vec::new(),
-            figures: BTreeMap::new(),
-        }
-    }
-
-    /// Creates a report with violations.
-    pub fn invalid(
-        name: impl Into<String>,
-        detail: impl Into<String>,
-        violations: Vec<Violation>,
-    ) -> Self {
-        Self { violations, ..Self::new(name, Verdict::Invalid, detail) }
-    }
-}
-
-/// The metric of a check that saw a violation, but could not attribute it to the system.
-pub const POSSIBLE_VIOLATION: &str = "possible_violation";
-
-/// A violation of a property, with its evidence.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Violation {
-    /// What is wrong, in one sentence.
-    pub summary: String,
-    /// When it became certain, in nanoseconds since the run began. Absent if there is no such
-    /// moment.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub time: Option<u64>,
-    /// The key, in a history with keys.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<String>,
-    /// The steps of the proof, one sentence each.
-    pub explanation: Vec<String>,
-    /// The operations that prove it, in order of invocation.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub operations: Vec<OperationReport>,
-    /// The cycle of dependencies between these operations, if they are transactions that form one.
-    /// Each dependency begins where the one before it ends.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub cycle: Vec<DependencyReport>,
-}
-
 /// A dependency between two operations of a violation: one must come before the other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct DependencyReport {
     /// The position in `operations` of the one that must come first.
     pub from: usize,
@@ -184,27 +104,16 @@ pub struct DependencyReport {
     pub label: String,
 }
 
-/// An operation in the evidence of a violation.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct OperationReport {
-    /// The client process.
-    pub process: u64,
-    /// The node that received the request, if it was recorded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node: Option<String>,
-    /// The operation in words: `read -> 7`, `write 7`, `cas 3 -> 7`.
-    pub operation: String,
-    /// `ok`, `fail`, `info`, or `open` when it never completed.
-    pub outcome: String,
-    /// When it was invoked, in nanoseconds since the run began.
-    pub invoked: u64,
-    /// When it completed. Absent for an operation that is open or ended *info*.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub completed: Option<u64>,
+impl DependencyReport {
+    /// Creates a dependency between the operations at two positions.
+    pub fn new(from: usize, to: usize, label: String) -> Self {
+        Self { from, to, label }
+    }
 }
 
 /// A fault, as recorded in the history.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct FaultReport {
     /// The fault's id in the history.
     pub id: String,
@@ -227,6 +136,7 @@ pub struct FaultReport {
 
 /// The number of operations of one kind by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct OutcomeCounts {
     /// Operations that took effect.
     pub ok: u64,

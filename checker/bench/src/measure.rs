@@ -80,7 +80,7 @@ fn ours(case: &Case, path: &Path) -> Result<Measured, Box<dyn std::error::Error>
     let report = match case.model.family() {
         Family::Property => {
             let options = serde_json::from_value(case.options())?;
-            checker::properties::check(&history, case.model, &options)
+            checker::check_with(&history, case.model, &options)
         }
         _ => checker::check(&history, case.model),
     };

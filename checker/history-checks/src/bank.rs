@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, Outcome, Shape, ValueId, Values, View};
 use checker_base::history::{Object, Objects};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text;
 use checker_base::text::{counted, describe_interval, describe_process, process_in_fingerprint};
 use rustc_hash::FxHashSet;
@@ -27,7 +27,7 @@ const NO_BALANCE: &str = "account without a balance";
 const UNEXPECTED: &str = "unexpected account";
 
 /// Checks every bank of a history. `total` is the expected sum of all balances.
-pub fn check(history: &History, total: Option<i64>, negative_balances: bool) -> Report {
+pub fn check(history: &History, total: Option<i64>, negative_balances: bool) -> CheckReport {
     let objects = Objects::of(history);
     let mut banks = Banks::new(history, negative_balances);
     for number in 0..objects.len() {
@@ -192,7 +192,7 @@ impl<'a> Banks<'a> {
         *highest = (*highest).max(value);
     }
 
-    fn report(self) -> Report {
+    fn report(self) -> CheckReport {
         let totals = match self.totals.as_slice() {
             [total] if self.reads == 1 => format!("the total {total} is that of the only read"),
             [total] => format!("total {total}"),
@@ -211,13 +211,13 @@ impl<'a> Banks<'a> {
             let error = json!({"count": count, "lowest": lowest, "highest": highest});
             errors.insert(kind.to_string(), error);
         }
-        let metrics = BTreeMap::from([
+        let figures = BTreeMap::from([
             ("reads".to_string(), json!(self.reads)),
             ("accounts".to_string(), json!(self.accounts)),
             ("totals".to_string(), json!(self.totals)),
             ("errors".to_string(), Value::Object(errors)),
         ]);
-        self.findings.report(NAME, scope, &self.doubts, metrics)
+        self.findings.report(NAME, scope, &self.doubts, figures)
     }
 }
 

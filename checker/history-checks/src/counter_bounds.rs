@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, HashMap};
 use checker_base::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use checker_base::history::{Object, Objects};
 use checker_base::report::findings::{Findings, at_key, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process, process_in_fingerprint};
 use rustc_hash::FxBuildHasher;
 use serde_json::json;
@@ -28,7 +28,7 @@ const TOO_HIGH: &str = "above the upper bound";
 const LISTED_ADDS_MAX: usize = 8;
 
 /// Checks every counter of a history.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     let objects = Objects::of(history);
     let mut findings = Findings::default();
     let mut doubts = Vec::new();
@@ -56,14 +56,14 @@ pub fn check(history: &History) -> Report {
     }
 
     let errors = findings.count(TOO_LOW) + findings.count(TOO_HIGH);
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("adds".to_string(), json!(adds)),
         ("reads".to_string(), json!(reads)),
         ("outside".to_string(), json!(errors)),
         ("widest_bounds".to_string(), json!(widest.to_string())),
     ]);
     let scope = format!("{} and {}", counted(adds, "add"), counted(reads, "read"));
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 /// The value of a read with its bounds.

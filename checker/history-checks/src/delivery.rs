@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::History;
 pub use checker_base::options::Guarantee;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::report::findings::Findings;
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
@@ -43,24 +43,19 @@ use self::words::at_queue;
 pub const NAME: &str = "delivery";
 
 /// Checks every queue of a history. `redelivers_within` is how soon the broker delivers a message
-/// again that no consumer acknowledges, in nanoseconds.
-pub fn check(history: &History, guarantee: Guarantee, redelivers_within: Option<u64>) -> Report {
-    check_with(history, guarantee, redelivers_within, redelivers_within)
-}
-
-/// Like [`check`], with a limit of its own for stuck messages. Those are decided earlier in a run,
-/// so a slow host extends their limit less.
-pub fn check_with(
+/// again that no consumer acknowledges, in nanoseconds. `stuck_after` is that limit for stuck
+/// messages, which are decided earlier in a run, so a slow host extends it less.
+pub fn check(
     history: &History,
     guarantee: Guarantee,
     redelivers_within: Option<u64>,
     stuck_after: Option<u64>,
-) -> Report {
+) -> CheckReport {
     Rules { guarantee, redelivers_within, stuck_after, is_complete: true }.check(history)
 }
 
 /// Checks a history that is still being recorded. A missing message may still be delivered.
-pub fn check_so_far(history: &History, guarantee: Guarantee) -> Report {
+pub fn check_so_far(history: &History, guarantee: Guarantee) -> CheckReport {
     Rules { guarantee, redelivers_within: None, stuck_after: None, is_complete: false }
         .check(history)
 }
@@ -89,13 +84,13 @@ struct Rules {
 }
 
 impl Rules {
-    fn check(self, history: &History) -> Report {
+    fn check(self, history: &History) -> CheckReport {
         let report = self.check_all(&layout::readings(history));
-        report.unwrap_or_else(|why| Report::new(NAME, Verdict::Unknown, why))
+        report.unwrap_or_else(|why| CheckReport::new(NAME, Verdict::Unknown, why))
     }
 
     /// Returns the report of the best reading, if all have its verdict.
-    fn check_all(self, readings: &[Reading<'_>]) -> Result<Report, String> {
+    fn check_all(self, readings: &[Reading<'_>]) -> Result<CheckReport, String> {
         let best = &readings[0];
         let others = &readings[1..];
         let report = self.check_traffic(&best.traffic);
@@ -105,7 +100,7 @@ impl Rules {
         }
     }
 
-    fn check_traffic(self, traffic: &Traffic<'_>) -> Report {
+    fn check_traffic(self, traffic: &Traffic<'_>) -> CheckReport {
         let messages = ByMessage::of(traffic);
         let mut replies = Replies::of(traffic);
         cumulative::apply(traffic, &mut replies);
@@ -194,7 +189,7 @@ impl Totals {
         }
     }
 
-    fn report(self, guarantee: Guarantee, queues: usize) -> Report {
+    fn report(self, guarantee: Guarantee, queues: usize) -> CheckReport {
         let mut scope = format!(
             "{} acknowledged of {} published, {} delivered from {}",
             self.acknowledged,
@@ -215,7 +210,7 @@ impl Totals {
         if self.strays > 0 {
             scope += &format!("; no delivery fits {}", counted(self.strays, "ack"));
         }
-        let metrics = [
+        let figures = [
             ("attempted", self.attempted),
             ("acknowledged", self.acknowledged),
             ("delivered", self.delivered),
@@ -225,7 +220,7 @@ impl Totals {
             ("not_redelivered", self.findings.count("not delivered again")),
             ("unexpected", self.findings.count("unexpected")),
         ];
-        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count)));
-        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(metrics))
+        let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
+        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(figures))
     }
 }

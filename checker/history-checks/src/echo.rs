@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::{History, Outcome, Shape, ValueId, Values};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{
     counted, describe_interval, describe_process, describe_value, process_in_fingerprint,
 };
@@ -14,7 +14,7 @@ use serde_json::json;
 pub const NAME: &str = "echo";
 
 /// Checks a history of `echo`.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     let echo = history.function("echo");
     let has_response = |place: &usize| {
         let operation = &history.operations()[*place];
@@ -32,11 +32,11 @@ pub fn check(history: &History) -> Report {
     }
     let doubts = if responses == 0 { vec!["no request got a response".into()] } else { vec![] };
     let wrong = findings.count("wrong response");
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("answered".to_string(), json!(responses)),
         ("wrong".to_string(), json!(wrong)),
     ]);
-    findings.report(NAME, counted(responses, "response"), &doubts, metrics)
+    findings.report(NAME, counted(responses, "response"), &doubts, figures)
 }
 
 /// Whether a response is what was sent. Maelstrom records the whole body, with the response in

@@ -10,7 +10,7 @@ use checker_base::history::{History, Outcome, ValueId, View};
 use checker_base::history::{Object, Objects};
 use checker_base::options::Options;
 use checker_base::report::findings::{Findings, at_key, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process};
 use checker_timeline::last_reads::{
     LastRead, MAY_LEARN, QuietTime, reader_in_fingerprint, reader_name,
@@ -25,12 +25,7 @@ const RANGES_MAX: usize = 1024;
 const LISTED_ADDS_MAX: usize = 8;
 
 /// Checks every counter of a history.
-pub fn check(history: &History) -> Report {
-    check_with(history, &Options::default())
-}
-
-/// Checks every counter of a history as the options say.
-pub fn check_with(history: &History, options: &Options) -> Report {
+pub fn check(history: &History, options: &Options) -> CheckReport {
     let objects = Objects::of(history);
     let quiet = QuietTime::of(history, options.slow_host);
     let mut findings = Findings::default();
@@ -49,13 +44,13 @@ pub fn check_with(history: &History, options: &Options) -> Report {
     if objects.is_empty() {
         doubts.push("no counter was used".into());
     }
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("adds".to_string(), json!(adds)),
         ("uncertain".to_string(), json!(uncertain)),
         ("last_reads".to_string(), json!(reads)),
     ]);
     let scope = format!("{} and {}", counted(adds, "add"), counted(reads, "last read"));
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 /// One counter.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, Outcome, View};
 use checker_base::quantiles::{self, Quantiles, duration};
 use checker_base::report::findings::{Findings, evidence};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_operation, describe_process};
 
 /// Name of the check.
@@ -20,12 +20,12 @@ const SLOW_MAX: usize = 5;
 type Limits = BTreeMap<String, BTreeMap<String, u64>>;
 
 /// Measures a history. Reports a violation where a quantile exceeds its limit.
-pub fn check(history: &History, limits: &Limits) -> Report {
+pub fn check(history: &History, limits: &Limits) -> CheckReport {
     let mut findings = Findings::default();
     let mut doubts = Vec::new();
     let measured = measure(history);
     let mut summaries = Vec::new();
-    let mut metrics = BTreeMap::new();
+    let mut figures = BTreeMap::new();
     for (f, quantiles) in &measured {
         if let (Some(median), Some(p99), Some(longest)) =
             (quantiles.named("p50"), quantiles.named("p99"), quantiles.named("max"))
@@ -33,7 +33,7 @@ pub fn check(history: &History, limits: &Limits) -> Report {
             let [median, p99, longest] = [median, p99, longest].map(duration);
             summaries.push(format!("{f}: p50 {median}, p99 {p99}, max {longest}"));
         }
-        metrics.insert(format!("{f}_latency_ns"), quantiles.json());
+        figures.insert(format!("{f}_latency_ns"), quantiles.json());
     }
     if summaries.is_empty() {
         doubts.push("no operation succeeded".into());
@@ -62,7 +62,7 @@ pub fn check(history: &History, limits: &Limits) -> Report {
     if limits.is_empty() {
         scope += if summaries.is_empty() { "no limit was set" } else { "; no limit was set" };
     }
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 /// Measures the successful operations of each kind.
@@ -103,14 +103,6 @@ fn too_slow(history: &History, f: &str, quantile: &str, value: u64, limit: u64) 
     ];
     let summary =
         format!("the {quantile} of {f} is {}; the limit is {}", duration(value), duration(limit));
-    Violation {
-        fingerprint: fingerprint!("the {quantile} of {f} is {N}; the limit is {N}"),
-        summary,
-        time: None,
-        key: None,
-        explanation: steps,
-        operations: evidence(slow),
-        cycle: vec![],
-        outage: None,
-    }
+    Violation::new(fingerprint!("the {quantile} of {f} is {N}; the limit is {N}"), summary, steps)
+        .with_operations(evidence(slow))
 }

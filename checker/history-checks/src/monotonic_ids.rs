@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, Operation, Outcome, ValueId};
 use checker_base::history::{Object, Objects};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process, describe_value};
 use serde_json::json;
 
@@ -16,7 +16,7 @@ use super::growing::{COMPARABLE, Received, not_grown, precedes, ranked};
 pub const NAME: &str = "monotonic-ids";
 
 /// Checks a history of `generate`. With keys, identifiers must grow within each key.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     let mut findings = Findings::default();
     let mut doubts = Vec::new();
     let mut acknowledged = 0;
@@ -43,12 +43,12 @@ pub fn check(history: &History) -> Report {
         doubts.push("no identifier was requested after another had been received".into());
     }
 
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("acknowledged".to_string(), json!(acknowledged)),
         ("not_grown".to_string(), json!(findings.count("identifier that did not grow"))),
     ]);
     let scope = format!("{} generated", counted(acknowledged, "identifier"));
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 fn returned_identifier(operation: &Operation, generate: Option<u8>) -> bool {

@@ -4,7 +4,7 @@
 //! `versions/` describes the assumed order of the values of a key.
 
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 
 use super::session_guarantees::{Guarantee, evaluate};
 
@@ -12,6 +12,6 @@ use super::session_guarantees::{Guarantee, evaluate};
 pub const NAME: &str = "monotonic-reads";
 
 /// Checks a history.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     evaluate(NAME, history, &[Guarantee::MonotonicReads])
 }

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use checker_base::history::{Object, Objects};
 use checker_base::report::findings::{Findings, at_key, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process};
 use serde_json::json;
 
@@ -27,17 +27,17 @@ pub const NAME: &str = "total-queue";
 const NONE: u32 = u32::MAX;
 
 /// Checks every queue of a history.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     report(history, true)
 }
 
 /// Checks a history that is still being recorded. A missing element may still be dequeued.
-pub fn check_so_far(history: &History) -> Report {
+pub fn check_so_far(history: &History) -> CheckReport {
     report(history, false)
 }
 
 /// Checks every queue. Missing elements are violations only if the history is complete.
-fn report(history: &History, is_complete: bool) -> Report {
+fn report(history: &History, is_complete: bool) -> CheckReport {
     let objects = Objects::of(history);
     let mut totals = Totals::default();
     for number in 0..objects.len() {
@@ -397,7 +397,7 @@ struct Totals {
 }
 
 impl Totals {
-    fn report(self, queues: usize) -> Report {
+    fn report(self, queues: usize) -> CheckReport {
         let mut scope = format!(
             "{} acknowledged of {} tried, {} dequeued from {}",
             self.acknowledged,
@@ -412,7 +412,7 @@ impl Totals {
                 counted(self.duplicates, "time")
             );
         }
-        let metrics = [
+        let figures = [
             ("attempted", self.attempts),
             ("acknowledged", self.acknowledged),
             ("dequeued", self.dequeued),
@@ -421,7 +421,7 @@ impl Totals {
             ("duplicated", self.duplicates),
             ("recovered", self.recovered),
         ];
-        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count)));
-        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(metrics))
+        let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
+        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(figures))
     }
 }

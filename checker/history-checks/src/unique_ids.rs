@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::{History, Objects, Outcome, ValueId};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process};
 use serde_json::json;
 
@@ -14,7 +14,7 @@ use super::elements::Elements;
 pub const NAME: &str = "unique-ids";
 
 /// Checks a history of `generate`. With keys, identifiers must be unique within each key.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     let mut findings = Findings::default();
     let mut doubts = Vec::new();
     let mut attempted = 0;
@@ -54,13 +54,13 @@ pub fn check(history: &History) -> Report {
         doubts.push("no identifier was generated".into());
     }
     let again = findings.count("duplicate identifier");
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("attempted".to_string(), json!(attempted)),
         ("acknowledged".to_string(), json!(acknowledged)),
         ("duplicated".to_string(), json!(again)),
     ]);
     let scope = format!("{} generated", counted(acknowledged, "identifier"));
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 /// Describes two operations that generated the same identifier.

@@ -13,7 +13,7 @@ use checker_base::history::{History, Outcome, View};
 use checker_base::options::Options;
 use checker_base::quantiles::duration;
 use checker_base::report::findings::{Findings, evidence};
-use checker_base::report::{Outage, Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Outage, Violation, fingerprint};
 use checker_base::text::{
     counted, describe_interval, describe_operation, describe_process, seconds,
 };
@@ -32,7 +32,7 @@ const FAILURES_SHOWN: usize = 5;
 
 /// Measures a history. Reports a violation where a gap or a recovery was longer than the options
 /// allow.
-pub fn check(history: &History, options: &Options) -> Report {
+pub fn check(history: &History, options: &Options) -> CheckReport {
     let timeline = Timeline::counting(history, Success::Ok);
     let gaps = AllGaps::of(&timeline, options);
     let recoveries = recoveries(history, &timeline);
@@ -55,12 +55,14 @@ pub fn check(history: &History, options: &Options) -> Report {
 
     let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after()));
     let recovery_times: Map<_, _> = recoveries.iter().map(after).collect();
-    let mut metrics = gaps.metrics();
-    metrics.insert("recovery_ns".to_string(), recovery_times.into());
-    metrics.insert("success_share".to_string(), json!(fraction));
+    let mut figures = gaps.figures();
+    figures.insert("recovery_ns".to_string(), recovery_times.into());
+    figures.insert("success_share".to_string(), json!(fraction));
     let scope = scope(&gaps, &recoveries, options);
     let exempt_ns = limits.exemption.map(|exemption| exemption.slow);
-    Report { exempt_ns, ..limits.findings.report(NAME, scope, &limits.doubts, metrics) }
+    let mut report = limits.findings.report(NAME, scope, &limits.doubts, figures);
+    report.exempt_ns = exempt_ns;
+    report
 }
 
 /// Describes the longest gaps and the slowest recovery.
@@ -149,24 +151,22 @@ impl<'a> Limits<'a> {
                 describe_interval(first)
             )
         };
-        self.findings.add("too few successes", || Violation {
-            fingerprint: fingerprint!(
-                "{N} of {} succeeded, which is {N}; the limit is {N}",
-                counted(operations, "operation")
-            ),
-            summary: format!(
-                "{} of {} succeeded, which is {:.2} %; the limit is {} %",
-                operations - failed().count(),
-                counted(operations, "operation"),
-                100.0 * fraction,
-                100.0 * least
-            ),
-            time: None,
-            key: None,
-            explanation: failed().take(1).map(describe_first).collect(),
-            operations: evidence(failed().take(FAILURES_SHOWN).collect()),
-            cycle: vec![],
-            outage: None,
+        self.findings.add("too few successes", || {
+            Violation::new(
+                fingerprint!(
+                    "{N} of {} succeeded, which is {N}; the limit is {N}",
+                    counted(operations, "operation")
+                ),
+                format!(
+                    "{} of {} succeeded, which is {:.2} %; the limit is {} %",
+                    operations - failed().count(),
+                    counted(operations, "operation"),
+                    100.0 * fraction,
+                    100.0 * least
+                ),
+                failed().take(1).map(describe_first).collect(),
+            )
+            .with_operations(evidence(failed().take(FAILURES_SHOWN).collect()))
         });
     }
 
@@ -238,18 +238,14 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
     let from = seconds(gap.from);
     let to = seconds(gap.to);
     let limit = duration(limit);
-    Violation {
-        fingerprint: fingerprint!("no {name} succeeded for {N}, from {N} to {N}; the limit is {N}"),
-        summary: format!(
-            "no {name} succeeded for {length}, from {from} to {to}; the limit is {limit}"
-        ),
-        time: Some(gap.to),
-        key: None,
-        explanation: steps,
-        operations: evidence([before, Some(attempt), after].into_iter().flatten().collect()),
-        cycle: vec![],
-        outage: Some(Outage::during(gap.from..gap.to)),
-    }
+    Violation::new(
+        fingerprint!("no {name} succeeded for {N}, from {N} to {N}; the limit is {N}"),
+        format!("no {name} succeeded for {length}, from {from} to {to}; the limit is {limit}"),
+        steps,
+    )
+    .at(gap.to)
+    .with_operations(evidence([before, Some(attempt), after].into_iter().flatten().collect()))
+    .with_outage(Outage::during(gap.from..gap.to))
 }
 
 /// The gaps of all operations, by kind of operation and by node.
@@ -301,7 +297,7 @@ impl<'a> AllGaps<'a> {
         text
     }
 
-    fn metrics(&self) -> BTreeMap<String, Value> {
+    fn figures(&self) -> BTreeMap<String, Value> {
         let by_kind = BTreeMap::from_iter(self.lengths_by_kind());
         let by_node = BTreeMap::from_iter(self.lengths_by_node());
         BTreeMap::from([
@@ -383,20 +379,17 @@ impl Recovery {
             |after| format!("the first success came {} later", duration(after)),
         );
         let time = self.time.start.saturating_add(self.after().unwrap_or(limit));
-        Violation {
-            fingerprint: match self.after() {
+        Violation::new(
+            match self.after() {
                 Some(_) => {
                     fingerprint!("after {id} the first success came {N} later; the limit is {N}")
                 }
                 None => fingerprint!("after {id} nothing succeeded; the limit is {N}"),
             },
-            summary: format!("after {id} ({action}) {seen}; the limit is {}", duration(limit)),
-            time: Some(time),
-            key: None,
-            explanation: vec![format!("{id} ended at {}.", seconds(self.time.start))],
-            operations: vec![],
-            cycle: vec![],
-            outage: Some(Outage::during(self.time.start..time)),
-        }
+            format!("after {id} ({action}) {seen}; the limit is {}", duration(limit)),
+            vec![format!("{id} ended at {}.", seconds(self.time.start))],
+        )
+        .at(time)
+        .with_outage(Outage::during(self.time.start..time))
     }
 }

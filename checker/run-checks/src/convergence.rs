@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use checker_base::history::{Event, History};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 use checker_timeline::conditions::conditions_at;
@@ -50,7 +50,7 @@ struct LogEnds {
 }
 
 /// Checks a history. Returns nothing if the harness did not ask for the logs.
-pub fn check(history: &History, host: &Host) -> Option<Report> {
+pub fn check(history: &History, host: &Host) -> Option<CheckReport> {
     let line = history.nemesis().iter().rfind(|event| event.f == "logs")?;
     Some(match serde_json::from_value(line.value.clone()) {
         Ok(logs) => evaluate(history, host, line, logs),
@@ -58,11 +58,11 @@ pub fn check(history: &History, host: &Host) -> Option<Report> {
     })
 }
 
-fn unknown(why: &str) -> Report {
-    Report::new(NAME, Verdict::Unknown, why)
+fn unknown(why: &str) -> CheckReport {
+    CheckReport::new(NAME, Verdict::Unknown, why)
 }
 
-fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report {
+fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckReport {
     let Logs { leader, nodes, waited_ns, checked } = logs;
     let started = line.time.saturating_sub(waited_ns);
     let silent = |what: &str| {
@@ -106,7 +106,7 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
         let detail =
             format!("behind {waited:.1} s after the last operation: {}", behind.join(", "));
         let detail = format!("{detail}; how long these nodes may take is unknown");
-        return Report::new(NAME, Verdict::Valid, detail);
+        return CheckReport::new(NAME, Verdict::Valid, detail);
     }
     if let Some(exemption) = host.exemption(started, line.time, LIMIT) {
         return exemption.report(NAME, "in the end not every member had the whole log");
@@ -119,35 +119,31 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
 }
 
 /// The report if every member has the whole log that no fault may keep from it.
-fn converged(members: usize, kept_behind: &[(&String, &Option<LogEnds>)]) -> Report {
+fn converged(members: usize, kept_behind: &[(&String, &Option<LogEnds>)]) -> CheckReport {
     let whole = members - kept_behind.len();
     let mut detail = format!("{} with the same log in the end", counted(whole, "member"));
     if kept_behind.is_empty() {
-        return Report::new(NAME, Verdict::Valid, detail);
+        return CheckReport::new(NAME, Verdict::Valid, detail);
     }
     let names: Vec<_> = kept_behind.iter().map(|(node, _)| node.as_str()).collect();
     detail += &format!("; not checked, because a fault is still active: {}", names.join(", "));
     let verdict = if whole > 1 { Verdict::Valid } else { Verdict::Unknown };
-    Report::new(NAME, verdict, detail)
+    CheckReport::new(NAME, verdict, detail)
 }
 
 /// Reports the members that are behind. `explanation` has a line for the leader, and one for each
 /// of them.
-fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> Report {
+fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> CheckReport {
     let waited = waited_ns as f64 / 1e9;
     let who = if explanation.len() == 2 { "a member did" } else { "some members did" };
     let summary = format!("{waited:.1} s after the last operation {who} not have the whole log");
-    let violation = Violation {
-        fingerprint: fingerprint!("{N} after the last operation {who} not have the whole log"),
-        summary: summary.clone(),
-        time: Some(line.time),
-        key: None,
+    let violation = Violation::new(
+        fingerprint!("{N} after the last operation {who} not have the whole log"),
+        summary.clone(),
         explanation,
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    };
-    Report::invalid(NAME, summary, vec![violation])
+    )
+    .at(line.time);
+    CheckReport::invalid(NAME, summary, vec![violation])
 }
 
 fn describe(node: &str, log: Option<LogEnds>) -> String {
@@ -167,7 +163,7 @@ mod tests {
 
     use super::*;
 
-    fn logs(leader: &str, nodes: &str) -> Option<Report> {
+    fn logs(leader: &str, nodes: &str) -> Option<CheckReport> {
         let value = format!(r#"{{"leader":{leader},"nodes":{nodes},"waited_ns":9000000000}}"#);
         let history = of_nemesis(vec![nemesis("logs", &value)]);
         check(&history, &Host::of(&history, None))
@@ -199,7 +195,7 @@ mod tests {
     }
 
     /// The verdict if these links stay impaired, and these of three nodes are behind n1.
-    fn impaired(links: &str, behind: &[&str]) -> Report {
+    fn impaired(links: &str, behind: &[&str]) -> CheckReport {
         let conditions = format!(r#"{{"voters":[["n1","n2","n3"]],"impaired":{links}}}"#);
         let ends = |node| {
             let last = if behind.contains(&node) { 7 } else { 9 };

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use checker_base::history::History;
 use checker_base::quantiles::duration;
-use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Fingerprint, Violation, fingerprint};
 use checker_base::text::name;
 use checker_base::verdict::{FaultReport, Verdict};
 use checker_timeline::baseline::{Calm, Miss, RATE_PERIOD, Scope, Throughput, calms_in};
@@ -73,7 +73,7 @@ impl Degradation<'_> {
 
     /// Adds the comparison to the report of a system that serves again. It changes the verdict
     /// only if the workload sets `recovers_to`.
-    pub fn add_to(&self, served: Report) -> Report {
+    pub fn add_to(&self, served: CheckReport) -> CheckReport {
         let text = match self.of_run(&Host::default()) {
             None => self.remark(),
             Some(Finding { text, outcome: Outcome::Reached }) => Some(text),
@@ -87,8 +87,11 @@ impl Degradation<'_> {
                 return self.missed_recovers_to(&text, from);
             }
         };
-        let Some(text) = text else { return served };
-        Report { detail: format!("{}; {text}", served.detail), ..served }
+        let mut report = served;
+        if let Some(text) = text {
+            report.detail += &format!("; {text}");
+        }
+        report
     }
 
     fn describe_degradation(&self, host: &Host) -> Option<String> {
@@ -143,7 +146,7 @@ impl Degradation<'_> {
         matches!(self.of_run(self.host), Some(Finding { outcome: Outcome::Below { .. }, .. }))
     }
 
-    fn missed_recovers_to(&self, text: &str, from: u64) -> Report {
+    fn missed_recovers_to(&self, text: &str, from: u64) -> CheckReport {
         if !self.violates_recovers_to()
             && let Some(exemption) = self.host.ever_slow()
         {
@@ -155,17 +158,8 @@ impl Degradation<'_> {
         let mut explanation =
             vec!["Every temporary fault had healed, and the nodes were back.".into()];
         explanation.extend(self.describe_degradation(self.host).map(|it| format!("It was {it}.")));
-        let violation = Violation {
-            fingerprint: below_baseline(),
-            summary: summary.clone(),
-            time: Some(from),
-            key: None,
-            explanation,
-            operations: vec![],
-            cycle: vec![],
-            outage: None,
-        };
-        Report::invalid(NAME, summary, vec![violation])
+        let violation = Violation::new(below_baseline(), summary.clone(), explanation).at(from);
+        CheckReport::invalid(NAME, summary, vec![violation])
     }
 
     /// Compares each incident with the time before it.
@@ -281,7 +275,7 @@ impl Outcome {
 }
 
 /// Whether the report of `recovery` has a violation of `recovers_to`.
-pub fn is_violated_in(report: &Report) -> bool {
+pub fn is_violated_in(report: &CheckReport) -> bool {
     report.violations.iter().any(|violation| violation.fingerprint == below_baseline())
 }
 
@@ -289,8 +283,8 @@ fn below_baseline() -> Fingerprint {
     fingerprint!("after the heal the system stayed below its baseline")
 }
 
-fn unknown(detail: String) -> Report {
-    Report::new(NAME, Verdict::Unknown, detail)
+fn unknown(detail: String) -> CheckReport {
+    CheckReport::new(NAME, Verdict::Unknown, detail)
 }
 
 fn describe(miss: &Miss) -> String {

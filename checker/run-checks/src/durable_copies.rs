@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use checker_base::history::{History, Outcome, View};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe, seconds};
 use checker_timeline::conditions::non_voters;
 use serde_json::{Value, json};
@@ -90,7 +90,7 @@ struct Disks<'a> {
 }
 
 /// Counts the durable copies of each acknowledged write. Fewer than expected are a violation.
-pub fn check(history: &History, expected: u64) -> Report {
+pub fn check(history: &History, expected: u64) -> CheckReport {
     let disks = Disks::of(history);
     let writes = disks.writes(history);
 
@@ -126,14 +126,14 @@ pub fn check(history: &History, expected: u64) -> Report {
         ));
     }
 
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("copies_expected".to_string(), json!(expected)),
         ("writes".to_string(), json!(writes.len())),
         ("writes_by_copies".to_string(), json!(by_copies)),
         ("writes_not_found".to_string(), json!(hidden)),
     ]);
     let scope = describe_copies(&by_copies, writes.len(), disks.nodes.len());
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 /// Returns the first number of an acknowledged write that can be recognised.
@@ -315,7 +315,7 @@ mod tests {
         let late = run(&[[Some(-1), Some(-2), Some(3)], [Some(-1), Some(4), None]]);
         let report = check(&late, 0);
         assert_eq!(report.verdict, Verdict::Valid);
-        assert_eq!(report.metrics["writes_by_copies"], json!({ "1": 1, "2": 1 }));
+        assert_eq!(report.figures["writes_by_copies"], json!({ "1": 1, "2": 1 }));
         let checked = check(&late, 2);
         assert_eq!((checked.verdict, checked.violations.len()), (Verdict::Invalid, 1));
         let [.., n1, n2, n3] = &checked.violations[0].explanation[..] else { panic!() };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use checker_base::history::NOT_UNDERSTOOD;
 use checker_base::history::{Cause, History, Stage, View};
 use checker_base::nemesis::{FaultKind, FaultLine, Note};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::{counted, last_error, name, printable};
 use checker_base::verdict::Verdict;
 use checker_timeline::faults::by_fault;
@@ -26,14 +26,14 @@ const RECOVERY_WAIT: Duration = Duration::from_secs(10);
 
 /// Reports the evidence that a run lacks, if any. With a limit for it, `recovery` checks that the
 /// system serves at the end.
-pub fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
+pub fn check(history: &History, has_recovery_limit: bool) -> Option<CheckReport> {
     let not_serving = if has_recovery_limit { None } else { not_serving(history) };
     let doubts = [not_serving, state_elsewhere(history), unchecked_responses(history)];
     let doubts: Vec<_> = doubts.into_iter().flatten().collect();
     if doubts.is_empty() {
         return None;
     }
-    Some(Report::new(NAME, Verdict::Unknown, doubts.join("; ")))
+    Some(CheckReport::new(NAME, Verdict::Unknown, doubts.join("; ")))
 }
 
 /// Lists the kinds of operations that were served before the heal, and only refused after it.

@@ -5,41 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History, Stage};
 use checker_base::nemesis::{FaultLine, Note};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::counted;
 use checker_base::verdict::{FaultReport, Verdict};
-pub use checker_timeline::faults::faults;
+use checker_timeline::faults::faults;
 use checker_timeline::not_ready::NotReady;
 use checker_timeline::operator;
-use serde::{Deserialize, Serialize};
+use checker_timeline::plan::RuleExpectation;
+use serde::Deserialize;
 use serde_json::Value;
 
 /// Name of the check.
 pub const NAME: &str = "faults-effective";
 
-/// How often a rule of the fault schedule can fire in a run, and how often it must.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct RuleExpectation {
-    /// Its place in the workload, from 1.
-    pub rule: usize,
-    /// When it fires and with what, in words.
-    pub what: String,
-    /// How often it can fire; as often as its event comes, if that is not limited.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub times: Option<u64>,
-    /// How often it must fire with effect for the run to prove anything. If it is 0, faults of the
-    /// rule may also be without effect.
-    pub at_least: u64,
-}
-
-/// Checks a history whose rules may fire as often as they like.
-pub fn check(history: &History) -> Report {
-    check_rules(history, &[])
-}
-
 /// Checks a history. `rules` says how often each rule of the fault schedule must have fired.
-pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
+pub fn check(history: &History, rules: &[RuleExpectation]) -> CheckReport {
     let mut report = confirm(history, rules);
     report.attachments.damaged_files = damaged_files(history);
     report.attachments.never_injected = never_injected(history);
@@ -89,7 +69,7 @@ fn damaged_files(history: &History) -> BTreeMap<String, String> {
 }
 
 /// Reports whether the faults had an effect and were healed, and the rules fired often enough.
-fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
+fn confirm(history: &History, rules: &[RuleExpectation]) -> CheckReport {
     let faults = faults(history);
     let may_miss = may_miss(history, rules);
     // Of the faults without effect, the `missed` ones are allowed and the `vacuous` ones are not.
@@ -147,22 +127,22 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
             detail += &format!("; {}", listed(more, "; "));
         }
     }
-    Report::new(NAME, Verdict::Valid, detail)
+    CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
 /// Reports the doubts. A hook that failed comes first, because it is their likely cause.
-fn not_confirmed(history: &History, doubts: Vec<String>) -> Report {
+fn not_confirmed(history: &History, doubts: Vec<String>) -> CheckReport {
     let detail = format!("faults not confirmed: {}", listed(doubts, "; "));
     // The caller that requested a rejected fault got its error.
     let lines = history.nemesis().iter().map(FaultLine::of);
     let hook = lines.filter(|it| it.rejected() != Some(true)).find_map(|it| it.failed_hook());
-    let Some(hook) = hook else { return Report::new(NAME, Verdict::Unknown, detail) };
+    let Some(hook) = hook else { return CheckReport::new(NAME, Verdict::Unknown, detail) };
 
     let what = hook.what().unwrap_or_default();
     let node = hook.node().unwrap_or_default();
     let error = hook.error().unwrap_or_default();
     let detail = format!("{what} failed for {node} ({error}); {detail}");
-    let mut report = Report::new(NAME, Verdict::Unknown, detail);
+    let mut report = CheckReport::new(NAME, Verdict::Unknown, detail);
     report.attachments.failed_hook = Some(what.into());
     report
 }

@@ -2,7 +2,7 @@
 //! permanently shows up there at the latest. The phase names the nodes if each must be read.
 
 use checker_base::history::{History, Outcome, View};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use serde_json::Value;
 
@@ -10,13 +10,13 @@ use serde_json::Value;
 pub const NAME: &str = "final-reads";
 
 /// Checks that each of `keys` was read after the heal.
-pub fn check(history: &History, keys: &[String]) -> Report {
+pub fn check(history: &History, keys: &[String]) -> CheckReport {
     check_by(history, keys, reveals)
 }
 
 /// Checks that each custom object of `keys` was read after the heal. Any operation on it counts,
 /// because clients then send only those that reveal its state.
-pub fn check_custom(history: &History, keys: &[String]) -> Report {
+pub fn check_custom(history: &History, keys: &[String]) -> CheckReport {
     check_by(history, keys, |view, key| view.key().is_some_and(|name| name == key))
 }
 
@@ -24,9 +24,9 @@ fn check_by(
     history: &History,
     keys: &[String],
     reveals: impl Fn(View<'_>, &str) -> bool,
-) -> Report {
+) -> CheckReport {
     let Some(phase) = history.phase("final-reads") else {
-        return Report::new(NAME, Verdict::Unknown, "the run ended before its final reads");
+        return CheckReport::new(NAME, Verdict::Unknown, "the run ended before its final reads");
     };
     let reads: Vec<_> = history
         .views()
@@ -53,14 +53,14 @@ fn check_by(
     }
     if !missing.is_empty() {
         let detail = format!("not read after the heal: {}", missing.join(", "));
-        return Report::new(NAME, Verdict::Unknown, detail);
+        return CheckReport::new(NAME, Verdict::Unknown, detail);
     }
 
     let detail = match keys.len() {
         1 => "the key was read after the heal".to_string(),
         count => format!("all {count} keys were read after the heal"),
     };
-    Report::new(NAME, Verdict::Valid, detail)
+    CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
 /// Whether an operation reveals the state of an object. For a queue that is a dequeue that found it

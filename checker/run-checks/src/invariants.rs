@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::History;
 use checker_base::nemesis::Note;
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_value, escaped, name, printable, seconds};
 use checker_base::verdict::Verdict;
 use checker_timeline::disk_losses::disk_losses;
@@ -75,7 +75,7 @@ pub struct Totals {
 }
 
 /// Checks a history, if its system has invariants.
-pub fn check(history: &History) -> Option<Report> {
+pub fn check(history: &History) -> Option<CheckReport> {
     let last_totals = Note::Invariants.lines(history).next_back();
     let has_violation = Note::InvariantViolated.lines(history).next().is_some();
     let totals = match last_totals {
@@ -89,7 +89,7 @@ pub fn check(history: &History) -> Option<Report> {
         (Ok(found), Ok(totals)) => report(history, found, &totals),
         (Err(error), _) | (_, Err(error)) => {
             let error = printable(&error.to_string());
-            Report::new(NAME, Verdict::Unknown, format!("a line is malformed: {error}"))
+            CheckReport::new(NAME, Verdict::Unknown, format!("a line is malformed: {error}"))
         }
     })
 }
@@ -99,7 +99,7 @@ fn report(
     history: &History,
     found: Vec<Counterexample>,
     totals: &BTreeMap<String, Totals>,
-) -> Report {
+) -> CheckReport {
     let mut exemptions = Vec::new();
     let mut names = Vec::new();
     let mut violations = Vec::new();
@@ -128,8 +128,11 @@ fn report(
 
     let evaluations: BTreeMap<_, _> =
         totals.iter().map(|(key, it)| (key, it.evaluations)).collect();
-    let metrics = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
-    Report { violations, metrics, ..Report::new(NAME, verdict, detail) }
+    let figures = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
+    let mut report = CheckReport::new(NAME, verdict, detail);
+    report.violations = violations;
+    report.figures = figures;
+    report
 }
 
 /// Returns the verdict and its reason. A pass needs at least one evaluation of every invariant.
@@ -207,16 +210,12 @@ impl Counterexample {
         let node = name(&self.sample.node);
         let samples = self.earlier.iter().chain([&self.sample]).map(|it| self.describe(it));
         let response = format!("The response was: {}", escaped(&self.response));
-        Violation {
-            fingerprint: fingerprint!("{} was violated", name(&self.name)),
-            summary: format!("{} was violated at {} by {node}", name(&self.name), seconds(time)),
-            time: Some(time),
-            key: None,
-            explanation: samples.chain([response]).collect(),
-            operations: vec![],
-            cycle: vec![],
-            outage: None,
-        }
+        Violation::new(
+            fingerprint!("{} was violated", name(&self.name)),
+            format!("{} was violated at {} by {node}", name(&self.name), seconds(time)),
+            samples.chain([response]).collect(),
+        )
+        .at(time)
     }
 
     fn describe(&self, sample: &Sample) -> String {

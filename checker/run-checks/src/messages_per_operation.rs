@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::History;
 use checker_base::report::findings::Findings;
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_timeline::last_reads::before_final_reads;
 use serde_json::json;
 
@@ -18,7 +18,7 @@ const STORM: f64 = 1_000.0;
 
 /// Compares the messages between servers with the limit for each operation. None if they were not
 /// counted, and none is demanded.
-pub fn check(history: &History, limit: Option<f64>) -> Option<Report> {
+pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
     let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
     let count = |of| counted.and_then(|event| event.value[of].as_u64()).unwrap_or_default();
     let clients = count("clients");
@@ -50,29 +50,24 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<Report> {
         }
         _ => {}
     }
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("messages_per_operation".to_string(), json!(with_clients + each(servers))),
         ("messages_per_operation_with_clients".to_string(), json!(with_clients)),
         ("messages_per_operation_between_servers".to_string(), json!(each(servers))),
     ]);
-    Some(findings.report(NAME, scope, &doubts, metrics))
+    Some(findings.report(NAME, scope, &doubts, figures))
 }
 
 fn too_many(servers: u64, operations: usize, limit: f64) -> Violation {
     let each = servers as f64 / operations as f64;
-    Violation {
-        fingerprint: fingerprint!("{N} messages between servers for each operation, not {N}"),
-        summary: format!("{each:.2} messages between servers for each operation, not {limit}"),
-        time: None,
-        key: None,
-        explanation: vec![format!(
+    Violation::new(
+        fingerprint!("{N} messages between servers for each operation, not {N}"),
+        format!("{each:.2} messages between servers for each operation, not {limit}"),
+        vec![format!(
             "Nodes sent {servers} messages to each other and to services, for {operations} \
              operations of clients."
         )],
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+    )
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 
 use checker_base::history::{Event, History};
 use checker_base::nemesis::{NodeLine, Note};
-use checker_base::report::{BEFORE_LOG_SIGNATURE, Report, Violation, fingerprint};
+use checker_base::report::{BEFORE_LOG_SIGNATURE, CheckReport, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 use checker_timeline::demands::Demands;
@@ -15,13 +15,8 @@ use super::exemptions::crashes::{Blamed, Contract, Exemptions};
 /// Name of the check.
 pub const NAME: &str = "node-logs";
 
-/// Checks a history. Returns nothing if no line matched, because then there may be no patterns.
-pub fn check(history: &History) -> Option<Report> {
-    check_on(history, &Demands::of(history))
-}
-
-/// The same for the history of a run.
-pub fn check_on(history: &History, demands: &Demands) -> Option<Report> {
+/// Checks a run. Returns nothing if no line matched, because then there may be no patterns.
+pub fn check(history: &History, demands: &Demands) -> Option<CheckReport> {
     Note::LogMatch.lines(history).next()?;
     let exemptions = Exemptions::of(history, demands, Contract::AnyProgram);
     let mut matches = Blamed::default();
@@ -31,14 +26,14 @@ pub fn check_on(history: &History, demands: &Demands) -> Option<Report> {
     if !matches.violations.is_empty() {
         let lines = counted(matches.violations.len(), "line");
         let detail = format!("nodes printed {lines} matching a failure pattern");
-        return Some(Report::invalid(NAME, detail, matches.violations));
+        return Some(CheckReport::invalid(NAME, detail, matches.violations));
     }
     if let Some(unknown) = matches.doubt(NAME) {
         return Some(unknown);
     }
     let lines = counted(matches.exempt, "line");
     let detail = format!("{lines} of nodes whose disk a fault had broken, which explains them");
-    Some(Report::new(NAME, Verdict::Valid, detail))
+    Some(CheckReport::new(NAME, Verdict::Valid, detail))
 }
 
 /// Returns the fingerprint that this check has for the crash message of an exit, if that message
@@ -65,16 +60,12 @@ fn violation(event: &Event, history: &History) -> Violation {
         signature.extend([BEFORE_LOG_SIGNATURE, crash.what().unwrap_or_default()]);
         explanation.extend(crash.line().filter(|text| !first.contains(text)).map(String::from));
     }
-    Violation {
-        fingerprint: fingerprint!("{node} printed a line that matches `{pattern}`{signature}"),
-        summary: format!("{node} printed a line that matches `{pattern}`{signature}"),
-        time: Some(event.time),
-        key: None,
+    Violation::new(
+        fingerprint!("{node} printed a line that matches `{pattern}`{signature}"),
+        format!("{node} printed a line that matches `{pattern}`{signature}"),
         explanation,
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+    )
+    .at(event.time)
 }
 
 #[cfg(test)]
@@ -87,10 +78,10 @@ mod tests {
 
     #[test]
     fn line_that_matches_a_pattern_is_a_violation() {
-        assert_eq!(check(&History::default()), None);
+        assert_eq!(check(&History::default(), &Demands::default()), None);
         let line = r#"{"pattern":"^panic:","line":"panic: index out of range"}"#;
         let event = Event { node: Some("n2".into()), ..nemesis("log-match", line) };
-        let report = check(&of_nemesis(vec![event])).unwrap();
+        let report = check(&of_nemesis(vec![event]), &Demands::default()).unwrap();
         assert_eq!(report.verdict, Verdict::Invalid);
         assert_eq!(report.violations[0].summary, "n2 printed a line that matches `^panic:`");
         assert_eq!(report.violations[0].explanation, ["panic: index out of range"]);
@@ -107,7 +98,7 @@ mod tests {
             Event { node: Some(node.into()), ..nemesis("log-match", &line) }
         };
         let panic = |node: &str| printed(node, "panic: crc mismatch");
-        let checked = |events| check(&of_nemesis(events)).unwrap();
+        let checked = |events| check(&of_nemesis(events), &Demands::default()).unwrap();
         assert_eq!(checked(vec![damage.clone(), panic("n2")]).verdict, Verdict::Valid);
         let race = printed("n2", "WARNING: DATA RACE");
         assert_eq!(checked(vec![damage.clone(), race]).verdict, Verdict::Invalid);

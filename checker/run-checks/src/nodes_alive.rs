@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use checker_base::history::History;
 use checker_base::nemesis::{FaultKind, Note, ProcessEnd};
 use checker_base::quantiles::duration;
-use checker_base::report::{BEFORE_DETAIL, LoggedCrash, Report, Violation, fingerprint};
+use checker_base::report::{BEFORE_DETAIL, CheckReport, LoggedCrash, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 use checker_timeline::demands::Demands;
@@ -27,23 +27,17 @@ pub const NAME: &str = "nodes-alive";
 const TERMINATED: &str = "terminated unexpectedly";
 const DID_NOT_START: &str = "did not start again on its own data";
 
-/// Checks a history of nodes that may end as they like when a fault damages their files. A slow
-/// host exempts nothing.
-pub fn check(history: &History) -> Report {
-    check_on(history, &Demands::of(history), &Host::of(history, None), Contract::AnyProgram)
-}
-
 /// Checks the history of a run.
-pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Contract) -> Report {
+pub fn check(history: &History, demands: &Demands, host: &Host, contract: Contract) -> CheckReport {
     let exemptions = Exemptions::of(history, demands, contract);
     let exits = exits(history, &exemptions);
     let (failed_starts, late_starts) = starts(history, &exemptions);
-    if let Some(report) = failure(&exits, &failed_starts) {
+    if let Some(mut report) = failure(&exits, &failed_starts) {
         // `node-logs` may report the same crash by its message, so link the two fingerprints.
         let logged = exemptions.processes.all_exits(history).flat_map(|it| logged(&it, history));
         let fingerprints = report.fingerprints();
-        let logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
-        return Report { logged_crashes, ..report };
+        report.logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
+        return report;
     }
 
     // A node that runs but does not serve may only be slow.
@@ -61,7 +55,7 @@ pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Con
     if let Some(allowed) = supervised_exits(history, &exemptions) {
         detail += &format!("; {allowed}");
     }
-    Report::new(NAME, Verdict::Valid, detail)
+    CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
 /// Collects the unexpected exits, each with what is to blame for it.
@@ -128,7 +122,7 @@ fn may_fail(start: &FailedStart<'_>) -> bool {
 }
 
 /// Reports the exits and failed starts that no fault exempts, if there are any.
-fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
+fn failure(exits: &Blamed, starts: &Blamed) -> Option<CheckReport> {
     let mut details = Vec::new();
     let mut violations = Vec::new();
     for (found, what) in [(exits, "terminated unexpectedly"), (starts, "did not start again")] {
@@ -140,15 +134,15 @@ fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
     if violations.is_empty() {
         return exits.doubt(NAME).or_else(|| starts.doubt(NAME));
     }
-    Some(Report::invalid(NAME, details.join("; "), violations))
+    Some(CheckReport::invalid(NAME, details.join("; "), violations))
 }
 
 /// The report on nodes that the harness awaited in vain, and that may only be slow.
-fn never_ready(late: String, first: &NotReady<'_>, host: &Host) -> Report {
+fn never_ready(late: String, first: &NotReady<'_>, host: &Host) -> CheckReport {
     let (from, to) = first.wait();
     let half_of_wait = (to - from) / 2;
     match host.outage_exemption(from, to, half_of_wait) {
-        None => Report::new(NAME, Verdict::Unknown, late),
+        None => CheckReport::new(NAME, Verdict::Unknown, late),
         Some(exemption) => exemption.report(NAME, &late),
     }
 }
@@ -167,11 +161,11 @@ fn all_alive(explained: usize, damaged: &[NotReady<'_>]) -> String {
 }
 
 /// The report if a node that ran was not ready in time.
-fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
+fn late_start(start: &Symptom<'_>, host: &Host) -> CheckReport {
     let waited = start.evidence.waited_ns().unwrap_or_default();
     let late = format!("{} was not ready {} after its restart", start.node, duration(waited));
     match host.mostly_slow(start.time.saturating_sub(waited), start.time) {
-        None => Report::new(NAME, Verdict::Unknown, late + ", and may need longer"),
+        None => CheckReport::new(NAME, Verdict::Unknown, late + ", and may need longer"),
         Some(exemption) => exemption.report(NAME, &late),
     }
 }
@@ -215,17 +209,8 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     if symptom.died_of_memory_error() && !end.is_some_and(|end| end.is_never_deliberate()) {
         explanation[0].insert_str(0, "It had a memory error, which no fault exempts. ");
     }
-    Violation {
-        fingerprint,
-        summary,
-        // An exit during a fault may be recorded only when that ends.
-        time: Some(evidence.ended_ns().unwrap_or(*time)),
-        key: None,
-        explanation,
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+    // An exit during a fault may be recorded only when that ends.
+    Violation::new(fingerprint, summary, explanation).at(evidence.ended_ns().unwrap_or(*time))
 }
 
 /// Pairs the fingerprints that an exit can have with that of its message in `node-logs`, if any.

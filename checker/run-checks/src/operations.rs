@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::{counted, name};
 use checker_base::verdict::Verdict;
 
@@ -13,7 +13,7 @@ use super::writes::Writes;
 pub const NAME: &str = "operations";
 
 /// Checks that each kind of operation succeeded at least as often as expected.
-pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> Report {
+pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport {
     let counts = history.counts();
     let ok = |f: &str| counts.get(f).map_or(0, |count| count.ok);
     let mut missed = Vec::new();
@@ -27,19 +27,19 @@ pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> Report {
         let missed = missed.join("; ");
         let error = commonest_error(history);
         let detail = format!("too few operations succeeded for a verdict: {missed}{error}");
-        return Report::new(NAME, Verdict::Unknown, detail);
+        return CheckReport::new(NAME, Verdict::Unknown, detail);
     }
 
     let all: u64 = counts.values().map(|count| count.ok).sum();
     if all == 0 {
         let error = commonest_error(history);
         let detail = format!("no operation succeeded, so the result is unknown{error}");
-        return Report::new(NAME, Verdict::Unknown, detail);
+        return CheckReport::new(NAME, Verdict::Unknown, detail);
     }
 
     let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
     let detail = format!("{all} operations succeeded: {}", each.join(", "));
-    Report::new(NAME, Verdict::Valid, detail)
+    CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
 /// Like [`check`], and at least one write must have succeeded if any was tried.
@@ -47,7 +47,7 @@ pub fn check_with_writes(
     history: &History,
     expected: &BTreeMap<String, u64>,
     writes: &Writes<'_>,
-) -> Report {
+) -> CheckReport {
     let report = check(history, expected);
     if report.verdict != Verdict::Valid {
         return report;
@@ -58,7 +58,7 @@ pub fn check_with_writes(
     let tried = counted(count, "write");
     let error = commonest_error(history);
     let detail = format!("no write succeeded ({tried} tried), so the result is unknown{error}");
-    Report::new(NAME, Verdict::Unknown, detail)
+    CheckReport::new(NAME, Verdict::Unknown, detail)
 }
 
 /// Quotes the error that most operations ended with, which often shows what is wrong.

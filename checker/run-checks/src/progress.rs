@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use checker_base::history::History;
 use checker_base::quantiles::duration;
 use checker_base::report::findings::evidence;
-use checker_base::report::{Outage, Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Outage, Violation, fingerprint};
 use checker_base::text::seconds;
 use checker_base::verdict::Verdict;
 use checker_timeline::conditions::{HealthyStretch, Period, Premise, healthy_stretches, periods};
@@ -19,7 +19,7 @@ use checker_timeline::demands::{Demands, ProgressOf};
 use checker_timeline::host::Host;
 use checker_timeline::operator;
 use checker_timeline::outages::{Gap, Selection, Timeline};
-use serde::{Deserialize, Serialize};
+use checker_timeline::plan::ProgressLimit;
 use serde_json::json;
 
 use self::stalls::{Stall, Stalls};
@@ -29,24 +29,13 @@ pub const NAME: &str = "progress";
 /// Why a gap over the limit is no violation.
 const NOT_TRIED: &str = ", but the requests of that time do not prove an outage";
 
-/// How much progress a run demands: `judge.expect.progress` of `run.json`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ProgressLimit {
-    /// The longest time without a success while the premise holds, in nanoseconds.
-    pub within_ns: u64,
-    /// What must be healthy.
-    #[serde(default)]
-    pub premise: Premise,
-}
-
 /// Checks a run, or says why there was nothing to check.
 pub fn check(
     history: &History,
     limit: ProgressLimit,
     demands: &Demands,
     host: &Host,
-) -> Result<Report, String> {
+) -> Result<CheckReport, String> {
     let ProgressLimit { within_ns: within, premise } = limit;
     let timeline = &Timeline::of(history);
     let selection = goal(demands);
@@ -67,7 +56,7 @@ pub fn check(
     let all = stalls.longer_than(0, &stretches);
     let longest = all.first().map_or(0, |stall| stall.gap.length());
     let healthy = healthy_time(&stretches);
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("healthy_ns".to_string(), json!(healthy)),
         ("longest_gap_ns".to_string(), json!(longest)),
         ("within_ns".to_string(), json!(within)),
@@ -80,7 +69,7 @@ pub fn check(
         duration(within)
     );
     let too_long = &all[..all.partition_point(|stall| stall.gap.length() > within)];
-    Ok(Report { metrics, ..conclude(&stalls, too_long, within, host, scope) })
+    Ok(conclude(&stalls, too_long, within, host, scope).with_figures(figures))
 }
 
 /// Returns the times in which a majority was healthy, up to an end.
@@ -117,7 +106,7 @@ fn conclude(
     within: u64,
     host: &Host,
     scope: String,
-) -> Report {
+) -> CheckReport {
     let mut reported: Vec<Gap> = Vec::new();
     let mut violations = Vec::new();
     let mut doubt = None;
@@ -137,7 +126,7 @@ fn conclude(
             doubt.get_or_insert_with(|| exemption.report(NAME, &what));
         } else if operator::was_needed(stalls.history, from, to) {
             let what = format!("the cluster waited for an operator for {length}");
-            doubt.get_or_insert_with(|| Report::new(NAME, Verdict::Unknown, what));
+            doubt.get_or_insert_with(|| CheckReport::new(NAME, Verdict::Unknown, what));
         } else {
             reported.push(stall.gap);
             violations.push(violation(stalls, stall, within));
@@ -145,10 +134,10 @@ fn conclude(
     }
 
     if !violations.is_empty() {
-        return Report::invalid(NAME, scope, violations);
+        return CheckReport::invalid(NAME, scope, violations);
     }
     let excuse = if too_long.is_empty() { "" } else { NOT_TRIED };
-    doubt.unwrap_or_else(|| Report::new(NAME, Verdict::Valid, scope + excuse))
+    doubt.unwrap_or_else(|| CheckReport::new(NAME, Verdict::Valid, scope + excuse))
 }
 
 fn violation(stalls: &Stalls<'_>, stall: &Stall<'_>, within: u64) -> Violation {
@@ -177,24 +166,22 @@ fn violation(stalls: &Stalls<'_>, stall: &Stall<'_>, within: u64) -> Violation {
     }
 
     let none = none_of(stalls.selection);
-    Violation {
-        fingerprint: fingerprint!(
+    Violation::new(
+        fingerprint!(
             "{none} succeeded for {N}, from {N} to {N}, though a majority was healthy; the limit \
              is {N}"
         ),
-        summary: format!(
+        format!(
             "{none} succeeded for {}, from {from} to {to}, though a majority was healthy; the \
              limit is {}",
             duration(gap.length()),
             duration(within)
         ),
-        time: Some(gap.to),
-        key: None,
         explanation,
-        operations: evidence(asked.first().into_iter().chain(asked.last()).copied().collect()),
-        cycle: vec![],
-        outage: Some(Outage::during(gap.time())),
-    }
+    )
+    .at(gap.to)
+    .with_operations(evidence(asked.first().into_iter().chain(asked.last()).copied().collect()))
+    .with_outage(Outage::during(gap.time()))
 }
 
 /// The time that the stretches cover together.

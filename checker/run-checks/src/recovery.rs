@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker_base::history::{Access, Cause, History, Stage, View};
 use checker_base::nemesis::FaultLine;
-use checker_base::report::{Fingerprint, Outage, Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Fingerprint, Outage, Violation, fingerprint};
 use checker_base::verdict::Verdict;
 use checker_timeline::conditions::conditions_at;
 use checker_timeline::faults::by_fault;
@@ -27,9 +27,9 @@ const READ: &str = "read";
 ///
 /// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
 /// the kinds that were not. Runs wait for every kind today, but their histories outlive them.
-pub fn check(history: &History, within: Duration, host: &Host) -> Report {
+pub fn check(history: &History, within: Duration, host: &Host) -> CheckReport {
     let Some(heal) = history.phase("heal").map(|heal| heal.time) else {
-        return Report::new(NAME, Verdict::Unknown, "the run ended before the heal");
+        return CheckReport::new(NAME, Verdict::Unknown, "the run ended before the heal");
     };
     let Some(delay) = operator::delay(history, heal) else {
         return check_since(history, heal, within, host);
@@ -45,7 +45,7 @@ pub fn check(history: &History, within: Duration, host: &Host) -> Report {
 }
 
 /// Checks the wait for each kind of operation, and then looks for a key that stayed unreadable.
-fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> Report {
+fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> CheckReport {
     let waits = Wait::of_each_kind(history, heal);
     let any_served = waits.iter().any(|wait| wait.served.is_some());
     let (waits, not_awaited): (Vec<_>, Vec<_>) = if any_served && stopped_early(history, within) {
@@ -84,7 +84,7 @@ fn stopped_early(history: &History, within: Duration) -> bool {
 }
 
 /// The report if every kind of operation was served in time, but those that the run did not await.
-fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> Report {
+fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> CheckReport {
     let asked = || waits.iter().filter(|wait| wait.served.is_some());
     let length = asked().map(Wait::length).max().unwrap_or_default().as_secs_f64();
     let mut detail = format!("served again {length:.3} s after the heal");
@@ -101,7 +101,7 @@ fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> Report {
     if !not_awaited.is_empty() {
         detail += &format!("; the run did not wait for {}", not_awaited.join(", "));
     }
-    Report::new(NAME, Verdict::Valid, detail)
+    CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
 /// The time that clients waited after the heal for one kind of operation.
@@ -188,10 +188,10 @@ impl<'a> Wait<'a> {
         }
     }
 
-    fn evaluate(&self, history: &History, within: Duration, host: &Host) -> Report {
+    fn evaluate(&self, history: &History, within: Duration, host: &Host) -> CheckReport {
         let is_served_in_time = self.served.is_some() && self.length() <= within;
         if self.asked.is_none() || is_served_in_time {
-            return Report::new(NAME, Verdict::Valid, "");
+            return CheckReport::new(NAME, Verdict::Valid, "");
         }
         self.exempted(history, within, host).unwrap_or_else(|| self.violation(history, within))
     }
@@ -256,8 +256,8 @@ impl<'a> Wait<'a> {
     }
 
     /// Returns an unknown verdict if the wait was too long, but not by a fault of the system.
-    fn exempted(&self, history: &History, within: Duration, host: &Host) -> Option<Report> {
-        let unknown = |detail: &str| Some(Report::new(NAME, Verdict::Unknown, detail));
+    fn exempted(&self, history: &History, within: Duration, host: &Host) -> Option<CheckReport> {
+        let unknown = |detail: &str| Some(CheckReport::new(NAME, Verdict::Unknown, detail));
         if self.served.is_none() && interrupted(history) {
             return unknown("the run was interrupted before an operation succeeded");
         }
@@ -279,7 +279,7 @@ impl<'a> Wait<'a> {
         Some(exemption.report(NAME, &format!("after the heal the system {}", self.describe())))
     }
 
-    fn violation(&self, history: &History, within: Duration) -> Report {
+    fn violation(&self, history: &History, within: Duration) -> CheckReport {
         let limit = within.as_secs_f64();
         let summary =
             format!("after the heal the system {}; the limit is {limit} s", self.describe());
@@ -288,17 +288,14 @@ impl<'a> Wait<'a> {
             faults => format!("Every fault was healed by then but {}.", faults.join(", ")),
         };
         let what = self.kind.map_or_else(|| "No operation".into(), |kind| format!("No {kind}"));
-        let violation = Violation {
-            fingerprint: self.fingerprint(),
-            summary: summary.clone(),
-            time: Some(self.heal),
-            key: None,
-            explanation: vec![healed, format!("{what}{} succeeded in time.", self.of_key())],
-            operations: vec![],
-            cycle: vec![],
-            outage: Some(Outage::during(self.since()..self.until(history))),
-        };
-        Report::invalid(NAME, summary, vec![violation])
+        let violation = Violation::new(
+            self.fingerprint(),
+            summary.clone(),
+            vec![healed, format!("{what}{} succeeded in time.", self.of_key())],
+        )
+        .at(self.heal)
+        .with_outage(Outage::during(self.since()..self.until(history)));
+        CheckReport::invalid(NAME, summary, vec![violation])
     }
 }
 

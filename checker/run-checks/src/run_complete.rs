@@ -2,27 +2,27 @@
 
 use checker_base::history::{History, Outcome};
 use checker_base::nemesis::{FaultLine, Note};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "run-complete";
 
-/// Checks that the harness ended the history, and noted no problem of its own.
-pub fn check(history: &History) -> Report {
-    check_files(history, Vec::new())
-}
-
-/// Like [`check`]. `missing` names what the run directory lacks.
-pub fn check_files(history: &History, missing: Vec<String>) -> Report {
+/// Checks that the harness ended the history, and noted no problem of its own. `missing` names what
+/// the run directory lacks.
+pub fn check(history: &History, missing: Vec<String>) -> CheckReport {
     let unfinished = |missing: &str| {
-        Report::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
+        CheckReport::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
     };
     if history.is_interrupted() && history.cut_off().is_none() {
         let problem = Note::Problem.lines(history).find_map(|event| FaultLine::of(event).what());
         let problem = problem.map(|what| format!(": {what}")).unwrap_or_default();
-        return Report::new(NAME, Verdict::Unknown, format!("the run was interrupted{problem}"));
+        return CheckReport::new(
+            NAME,
+            Verdict::Unknown,
+            format!("the run was interrupted{problem}"),
+        );
     }
     if let Some(missing) = history.missing_end() {
         return unfinished(&missing);
@@ -43,9 +43,9 @@ pub fn check_files(history: &History, missing: Vec<String>) -> Report {
         problems.push("no leader was elected, so no client began".to_string());
     }
     if problems.is_empty() {
-        Report::new(NAME, Verdict::Valid, "the run went through every phase")
+        CheckReport::new(NAME, Verdict::Valid, "the run went through every phase")
     } else {
-        Report::new(NAME, Verdict::Unknown, problems.join("; "))
+        CheckReport::new(NAME, Verdict::Unknown, problems.join("; "))
     }
 }
 
@@ -64,7 +64,7 @@ mod tests {
     #[test]
     fn interrupted_run_is_unknown() {
         let phase = |value: &str| nemesis("phase", value);
-        let check = |nemesis| check(&of_nemesis(nemesis)).verdict;
+        let check = |nemesis| check(&of_nemesis(nemesis), Vec::new()).verdict;
         let drive = phase(r#"{"phase":"drive"}"#);
         let end = phase(r#"{"phase":"end","interrupted":false}"#);
         assert_eq!(check(vec![drive.clone(), end.clone()]), Verdict::Valid);
@@ -85,7 +85,7 @@ mod tests {
                 (2, completion),
                 (3, r#"nemesis info phase {"phase":"end","interrupted":false}"#),
             ]);
-            check(&history)
+            check(&history, Vec::new())
         };
         assert_eq!(checked("0 info read null").verdict, Verdict::Valid);
         let lost = checked("1 invoke read null");

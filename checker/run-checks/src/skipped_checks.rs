@@ -3,15 +3,15 @@
 //!
 //! So they stand within one report, which is always valid: every other report of a run counts.
 
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
-pub use checker_timeline::demands::Skipped;
+pub use checker_timeline::plan::Skipped;
 
 /// Name of the report.
 pub const NAME: &str = "skipped-checks";
 
 /// Wraps the reports of skipped checks into one. Returns nothing if there are none.
-pub fn wrap(reports: &[Report]) -> Option<Report> {
+pub fn wrap(reports: &[CheckReport]) -> Option<CheckReport> {
     if reports.is_empty() {
         return None;
     }
@@ -28,7 +28,7 @@ pub fn wrap(reports: &[Report]) -> Option<Report> {
     }
 
     let detail = format!("left out by `checks`, so they do not count; {}", groups.join("; "));
-    let mut report = Report::new(NAME, Verdict::Valid, detail);
+    let mut report = CheckReport::new(NAME, Verdict::Valid, detail);
     report.attachments.skipped = reports.to_vec();
     Some(report)
 }

@@ -1,14 +1,14 @@
 //! The check `host`: which other checks a slow host has made unknown.
 
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_timeline::host::Host;
 
 use crate::{final_reads, operations, run_complete};
 
 /// Reports the noise of the host, if it was measured. `checks` are the other checks of the run.
-pub fn check(host: &Host, checks: &[&Report], history: &History) -> Option<Report> {
+pub fn check(host: &Host, checks: &[&CheckReport], history: &History) -> Option<CheckReport> {
     let is_violated = checks.iter().any(|check| check.verdict == Verdict::Invalid);
     let unknown = checks.iter().filter(|check| check.verdict == Verdict::Unknown);
     let affected = unknown.filter(|check| has_affected(host, check, history));
@@ -16,7 +16,7 @@ pub fn check(host: &Host, checks: &[&Report], history: &History) -> Option<Repor
 }
 
 /// Whether the host is why a check is unknown.
-fn has_affected(host: &Host, check: &Report, history: &History) -> bool {
+fn has_affected(host: &Host, check: &CheckReport, history: &History) -> bool {
     if check.is_exempt() {
         return true;
     }

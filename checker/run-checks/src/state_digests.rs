@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History};
 use checker_base::report::findings::Findings;
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, name, printable, seconds};
 use checker_base::trace::{self, Trace};
 use checker_timeline::conditions::conditions_at;
@@ -50,20 +50,15 @@ struct Digest<'a> {
     is_periodic: bool,
 }
 
-/// Compares the digests of a history and of the traces of a run.
-pub fn check(history: &History, traces: &[Trace]) -> Report {
-    compare(history, traces, true)
-}
-
-/// Compares the digests of a run on a host that may be slow. Slowness exempts a node that is still
-/// behind in its last digest, but never a difference at the same index.
-pub fn check_on(history: &History, traces: &[Trace], host: &Host) -> Report {
+/// Compares the digests of a history and of the traces of a run. A slow host exempts a node that is
+/// still behind in its last digest, but never a difference at the same index.
+pub fn check(history: &History, traces: &[Trace], host: &Host) -> CheckReport {
     let exemption = host.mostly_slow_end(history);
-    Exemption::apply(exemption, check(history, traces), |_| compare(history, traces, false))
+    Exemption::apply(exemption, compare(history, traces, true), |_| compare(history, traces, false))
 }
 
 /// Compares the digests with an index, and the last ones without if the nodes had time to catch up.
-fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
+fn compare(history: &History, traces: &[Trace], had_time: bool) -> CheckReport {
     let mut findings = Findings::default();
     let (mut digests, mut doubts) = collect(history, traces);
     let touched = kept_behind(history, &digests);
@@ -130,13 +125,13 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
         scope += &format!("; not ready: {}", Vec::from_iter(lagging).join(", "));
     }
 
-    let metrics = BTreeMap::from([
+    let figures = BTreeMap::from([
         ("digests".to_string(), json!(digests.len())),
         ("nodes".to_string(), json!(nodes)),
         ("not_compared".to_string(), json!(alone)),
         ("unequal".to_string(), json!(findings.count("unequal"))),
     ]);
-    findings.report(NAME, scope, &doubts, metrics)
+    findings.report(NAME, scope, &doubts, figures)
 }
 
 /// Returns all digests, and why some are missing.
@@ -289,14 +284,10 @@ fn unequal(first: &Digest<'_>, other: &Digest<'_>) -> Violation {
     let report = |digest: &Digest<'_>| {
         format!("{} reported {} at {}.", digest.node, digest.digest, seconds(digest.time))
     };
-    Violation {
-        fingerprint: fingerprint!("{pair} {state}"),
-        summary: format!("{pair} {state}"),
-        time: Some(first.time.max(other.time)),
-        key: None,
-        explanation: vec![report(first), report(other)],
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+    Violation::new(
+        fingerprint!("{pair} {state}"),
+        format!("{pair} {state}"),
+        vec![report(first), report(other)],
+    )
+    .at(first.time.max(other.time))
 }

@@ -59,8 +59,7 @@ impl Writes<'_> {
             let recorded = self.history.recorded()[place];
             let argument = values.json(recorded.argument);
             let result = values.json(recorded.response);
-            let call =
-                Call { f: view.f(), argument: &argument, result: Some(&result), is_refused: false };
+            let call = Call::new(view.f(), &argument, Some(&result));
             // A result that the initial state cannot give shows a change.
             return specification
                 .try_step(&specification.initial(), &call)

@@ -5,7 +5,7 @@ use checker_base::report::OperationReport;
 use checker_base::text::seconds;
 use checker_base::verdict::FaultReport;
 
-use super::run_verdict::RunVerdict;
+use super::judgement::Judgement;
 
 /// Fingerprints with one of these words are about a write that a later operation did not see.
 const LOSSES: [&str; 3] = ["lost", "stale", "missing"];
@@ -13,7 +13,7 @@ const LOSSES: [&str; 3] = ["lost", "stale", "missing"];
 const FAULTS_MAX: usize = 3;
 
 /// Extends the explanations of a run with faults.
-pub(super) fn explain(verdict: &mut RunVerdict) {
+pub(super) fn explain(verdict: &mut Judgement) {
     let violations = verdict.checks.iter_mut().flat_map(|check| &mut check.violations);
     for violation in violations {
         if !LOSSES.iter().any(|word| violation.fingerprint.as_str().contains(word)) {
@@ -81,8 +81,8 @@ mod tests {
         let at = |invoked: u64| {
             let write = json!({ "process": 0, "operation": "add 5", "outcome": "ok",
                                 "invoked": invoked * second, "completed": invoked * second + 1 });
-            let write: checker_base::verdict::OperationReport = from_value(write).unwrap();
-            describe(&write.into(), &faults)
+            let write: OperationReport = from_value(write).unwrap();
+            describe(&write, &faults)
         };
         assert_eq!(at(2).unwrap(), "Active during add 5: fault f1 (isolate n1, from 1.000 s).");
         assert!(at(5).unwrap().ends_with("The next one was f2 (isolate n1, from 7.000 s)."));

@@ -6,7 +6,6 @@ use std::path::Path;
 use checker_base::choice::{Choice, Rival};
 use checker_base::history::{History, mapping};
 use checker_base::models::Model;
-use checker_base::report::Report;
 use checker_base::verdict::Verdict;
 use checker_history_checks::lease;
 use checker_run_checks::incidents::incidents;
@@ -14,7 +13,7 @@ use checker_timeline::demands::Demands;
 
 use super::error::Error;
 use super::evaluate::check_history;
-use super::outcome::{Analysis, Checked};
+use super::outcome::Analysis;
 use super::{ambiguity, readings};
 use crate::prepare;
 use crate::settings::Settings;
@@ -33,7 +32,7 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
     // The model is a guess, on which no verdict may depend. Another model reads outputs in its
     // own way, so it needs the history as it was read.
     let analysis = check(history.clone(), path, &choice, settings)?;
-    match (report(&analysis).verdict, choice.rival, choice.stronger) {
+    match (analysis.of_model().verdict, choice.rival, choice.stronger) {
         (Verdict::Invalid, Some(rival), _) => {
             confirm_by_rival(analysis, rival, &history, path, settings)
         }
@@ -61,7 +60,7 @@ fn confirm_by_rival(
         return Ok(analysis);
     }
 
-    let guessed = analysis.judged.model;
+    let guessed = analysis.model;
     let reason = format!(
         "The history is not a valid {guessed}, but {evidence}. Choose --model {guessed} or {flags}"
     );
@@ -79,15 +78,15 @@ fn decide_by_stronger(
 ) -> Result<Analysis, Error> {
     let choice = Choice::given(model, &settings.options);
     let Ok(other) = check(history, path, &choice, settings) else { return Ok(analysis) };
-    match report(&other).verdict {
+    match other.of_model().verdict {
         Verdict::Valid => Ok(other),
         Verdict::Unknown => Ok(analysis),
         Verdict::Invalid => {
-            let guessed = analysis.judged.model;
+            let guessed = analysis.model;
             let reason = format!(
                 "The history is not a valid {model}, and as {guessed} its verdict is unknown \
                  ({}). Choose --model {model} or --model {guessed}",
-                report(&analysis).detail
+                analysis.of_model().detail
             );
             Err(depends_on_model(path, &reason))
         }
@@ -130,12 +129,12 @@ fn check(
     warnings.extend(prepare::unused_fields(&history, choice.model));
     warnings.extend(prepare::unused_options(&settings.options, choice.model));
 
-    checked.verdict.incidents = incidents(&history, &Demands::of(&history));
-    Ok(Analysis::new(checked, warnings, readings::samples(&history)))
+    checked.judgement.incidents = incidents(&history, &Demands::of(&history));
+    Ok(Analysis { warnings, readings: readings::samples(&history), ..checked })
 }
 
 /// Finds a verdict that may rest on the wrong results, which needs no second check.
-fn misread_results(history: &History, checked: &Checked) -> Option<String> {
+fn misread_results(history: &History, checked: &Analysis) -> Option<String> {
     match (checked.model, checked.of_model().verdict) {
         (Model::Lease, Verdict::Valid) if history.phase("drive").is_none() => {
             lease::token_below_renewal(&*prepare::named(history, Model::Lease).ok()?)
@@ -145,11 +144,6 @@ fn misread_results(history: &History, checked: &Checked) -> Option<String> {
         }
         _ => None,
     }
-}
-
-/// Returns the report of the model, which is the first.
-fn report(analysis: &Analysis) -> &Report {
-    &analysis.run_verdict().checks[0]
 }
 
 /// Interprets the recorded outputs in place, by the rules of the model or of its custom object.

@@ -6,7 +6,6 @@ use checker_base::history::{self, Client, History};
 use checker_base::models::{Family, Model};
 use checker_base::report::Violation;
 use checker_base::text::cite;
-use checker_base::verdict::CheckReport;
 
 use super::error::Error;
 use crate::certificate::{Certificate, Fingerprint, consistency_of};
@@ -27,7 +26,6 @@ pub(super) fn certificate(
     let Some(proofs) = &results.proofs else { return Ok(None) };
     let mut report = results.reports[proofs.report].clone();
     report.violations.iter_mut().for_each(name_processes);
-    let report = CheckReport::from(report);
 
     // Proofs name operations by their position, so they hold only for this very file.
     let file =

@@ -7,6 +7,7 @@ use checker_base::{history, trace};
 
 /// An error that makes it impossible to check a run or history. All of them are malformed input.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Error {
     /// The history is malformed.
     #[error(transparent)]

@@ -6,14 +6,14 @@ use std::path::Path;
 
 use checker_base::history::History;
 use checker_base::models::{Family, InitialValues, Model};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_timeline::faults::faults;
 
 use super::error::Error;
+use super::judgement::Judgement;
 use super::other_keys::{self, Writes};
-use super::outcome::Checked;
-use super::run_verdict::RunVerdict;
+use super::outcome::Analysis;
 use super::{active_faults, certify, proof_errors};
 use crate::checks::{self, Input, Run};
 use crate::prepare;
@@ -25,7 +25,7 @@ pub(super) fn check_history(
     path: &Path,
     model: Model,
     settings: &Settings,
-) -> Result<Checked, Error> {
+) -> Result<Analysis, Error> {
     if let Some(reason) = settings.options.initial.unknown_key(history, model) {
         return Err(Error::Operation { path: path.into(), reason });
     }
@@ -39,7 +39,7 @@ pub(super) fn evaluate(
     model: Model,
     settings: &Settings,
     run: Option<&Run>,
-) -> Result<Checked, Error> {
+) -> Result<Analysis, Error> {
     // Readers keep what a line says. Only the model decides what it means.
     let prepared = prepare(history, path, model, settings)?;
     let mut input = Input::new(history, &prepared, settings);
@@ -73,13 +73,15 @@ pub(super) fn evaluate(
         InitialValues::default()
     };
 
-    Ok(Checked {
+    Ok(Analysis {
         model,
-        verdict: merge(history, results.reports, run.is_some()),
+        judgement: merge(history, results.reports, run.is_some()),
         certificate,
         drawings: results.drawings,
         coverage: BTreeSet::new(),
         initial,
+        warnings: Vec::new(),
+        readings: Vec::new(),
     })
 }
 
@@ -109,12 +111,12 @@ fn malformed(path: &Path, error: checks::Error) -> Error {
 }
 
 /// Merges the reports into one verdict: a violation outweighs unknown, which outweighs a pass.
-fn merge(history: &History, checks: Vec<Report>, is_run: bool) -> RunVerdict {
-    let mut verdict = RunVerdict {
+fn merge(history: &History, checks: Vec<CheckReport>, is_run: bool) -> Judgement {
+    let mut verdict = Judgement {
         faults: faults(history),
         operations: history.counts(),
         failures: history.failures(),
-        ..RunVerdict::of_checks(checks)
+        ..Judgement::of_checks(checks)
     };
 
     // A check explains a violation in terms of its model. To debug it, a user also needs the

@@ -7,20 +7,20 @@
 use std::collections::BTreeSet;
 
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_timeline::lost_responses::hit_operations;
 
-use super::run_verdict::RunVerdict;
+use super::judgement::Judgement;
 
 const STEP: &str = "This is a violation only because a client believed a status that Faultline \
     injected. It is no bug if the server sends that status only for requests that it has not applied.";
 
 /// Marks the violations that disappear if such failures count as *info*. `check` checks a history.
 pub(super) fn mark(
-    verdict: &mut RunVerdict,
+    verdict: &mut Judgement,
     history: &History,
-    check: impl FnOnce(&History) -> Option<RunVerdict>,
+    check: impl FnOnce(&History) -> Option<Judgement>,
 ) {
     if verdict.first_fingerprint().is_none() {
         return;
@@ -41,7 +41,7 @@ pub(super) fn mark(
     }
 }
 
-fn mark_vanished(report: &mut Report, without_belief: &Report) {
+fn mark_vanished(report: &mut CheckReport, without_belief: &CheckReport) {
     let all = BTreeSet::from_iter(report.fingerprints());
     let remaining = BTreeSet::from_iter(without_belief.fingerprints());
     // A check may stop at its first violation, and one of these may have hidden a real one. More

@@ -13,7 +13,7 @@ use checker_base::text::{counted, describe_operation, name, printable, seconds};
 use checker_base::verdict::FaultReport;
 use checker_timeline::lost_responses::{HitOperation, hit_operations};
 
-use super::run_verdict::RunVerdict;
+use super::judgement::Judgement;
 use crate::checks::Class;
 
 /// The most operations whose requests one violation lists.
@@ -32,7 +32,7 @@ pub(super) struct LostResponses<'a> {
 }
 
 /// Extends the violations of safety.
-pub(super) fn explain(verdict: &mut RunVerdict, history: &History) {
+pub(super) fn explain(verdict: &mut Judgement, history: &History) {
     if Note::ResponseLost.lines(history).next().is_none() {
         return;
     }

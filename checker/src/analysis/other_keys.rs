@@ -5,7 +5,7 @@
 
 use checker_base::history::{Access, History, Outcome, ValueId, Values, View};
 use checker_base::models::Model;
-use checker_base::report::{Report, Violation};
+use checker_base::report::{CheckReport, Violation};
 use checker_base::text::{describe, describe_value, name};
 use checker_timeline::between::begun_between;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -15,7 +15,7 @@ const VIOLATIONS_MAX: usize = 3;
 
 /// Extends the first violations of the model's report. Returns whether any is about a value of
 /// another key.
-pub(super) fn explain(report: &mut Report, history: &History, model: Model) -> bool {
+pub(super) fn explain(report: &mut CheckReport, history: &History, model: Model) -> bool {
     if !reads_what_was_written(model) {
         return false;
     }

@@ -9,8 +9,8 @@ use checker_base::verdict::FaultReport;
 use checker_run_checks::incidents::Incident;
 use checker_run_checks::outages::{Explained, Explainer};
 
+use super::judgement::Judgement;
 use super::lost_responses::LostResponses;
-use super::run_verdict::RunVerdict;
 
 /// Explains the outages of a run, whether or not they violate a check.
 pub struct Outages<'a> {
@@ -20,7 +20,7 @@ pub struct Outages<'a> {
 
 impl<'a> Outages<'a> {
     /// Reads the logs in the directory of the run.
-    pub fn new(directory: &Path, history: &'a History, verdict: &'a RunVerdict) -> Self {
+    pub fn new(directory: &Path, history: &'a History, verdict: &'a Judgement) -> Self {
         Self::of_parts(directory, history, &verdict.faults, &verdict.incidents)
     }
 
@@ -53,7 +53,7 @@ impl<'a> Outages<'a> {
 }
 
 /// Extends the violations that are outages. The verdict must have its incidents.
-pub(super) fn explain(verdict: &mut RunVerdict, directory: &Path, history: &History) {
+pub(super) fn explain(verdict: &mut Judgement, directory: &Path, history: &History) {
     let violations = verdict.checks.iter_mut().flat_map(|check| &mut check.violations);
     let violations = Vec::from_iter(violations.filter(|it| it.outage.is_some()));
     if violations.is_empty() {

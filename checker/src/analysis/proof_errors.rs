@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::History;
-use checker_base::report::{OperationReport, Report, Violation};
+use checker_base::report::{CheckReport, OperationReport, Violation};
 use checker_base::text::{cite, printable};
 
 use crate::checks::{Tag, has_tag};
@@ -16,7 +16,7 @@ type Errors<'a> = BTreeMap<(u64, u64), &'a str>;
 
 /// Extends the explanations. Those of commands quote the output already, and the outages of a run
 /// get their commonest error.
-pub(super) fn explain(checks: &mut [Report], history: &History, is_run: bool) {
+pub(super) fn explain(checks: &mut [CheckReport], history: &History, is_run: bool) {
     let checks = checks.iter_mut().filter(|check| !has_tag(check, Tag::QuotesOutput));
     let mut violations = Vec::from_iter(checks.flat_map(|check| &mut check.violations));
     violations.retain(|violation| !is_run || violation.outage.is_none());
@@ -79,17 +79,10 @@ mod tests {
             (4, "2 invoke write 8"),
             (5, "2 fail write 8 unrelated"),
         ]);
-        let violation = Violation {
-            fingerprint: Fingerprint::new("stale read"),
-            summary: "stale read".into(),
-            time: None,
-            key: None,
-            explanation: Vec::new(),
-            operations: history.views().take(2).map(OperationReport::of).collect(),
-            cycle: Vec::new(),
-            outage: None,
-        };
-        let mut checks = [Report::invalid("linearizable", "", vec![violation])];
+        let violation =
+            Violation::new(Fingerprint::new("stale read"), "stale read".into(), Vec::new())
+                .with_operations(history.views().take(2).map(OperationReport::of).collect());
+        let mut checks = [CheckReport::invalid("linearizable", "", vec![violation])];
         explain(&mut checks, &history, false);
         let step = "The error of write 6 by process 0 (info): no-quorum";
         assert_eq!(checks[0].violations[0].explanation, [step]);

@@ -10,13 +10,12 @@ use checker_base::models::Model;
 use checker_base::trace::{self, Trace};
 use checker_run_checks::incidents;
 use checker_timeline::baseline::calms;
-use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
+use checker_timeline::plan::{RunPlan, read_run_json};
 
 use super::error::Error;
 use super::evaluate::evaluate;
 use super::outcome::Analysis;
-use super::run_file::RunFile;
 use super::system_file::{Clients, Doubts};
 use super::{injected_statuses, lost_responses, outages, run_warnings};
 use crate::checks::Run;
@@ -27,15 +26,16 @@ use crate::settings::Settings;
 pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, Error> {
     // The workload has decided what the system must guarantee, so the options that the run stored
     // replace those of the caller.
-    let file = RunFile::read(directory)?;
-    let settings = Settings { options: file.options(), ..settings.clone() };
+    let malformed = |reason| Error::Run { path: directory.join("run.json"), reason };
+    let mut plan: RunPlan = read_run_json(directory).map_err(malformed)?;
+    let settings = Settings { options: plan.options.clone(), ..settings.clone() };
 
     // Read what the clients and the nodes did.
     let path = directory.join("history.jsonl");
     let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;
-    let unknown_model = |reason| Error::Run { path: directory.join("run.json"), reason };
-    let model: Model = file.plan.model.parse().map_err(unknown_model)?;
-    let run = read_run(directory, file, &history, &settings.input_limits)?;
+    plan.complete_from(&history);
+    let model: Model = plan.model.parse().map_err(malformed)?;
+    let run = read_run(directory, plan, &history, &settings.input_limits)?;
 
     // This alone decides the verdict.
     let mut checked = evaluate(&history, &path, model, &settings, Some(&run))?;
@@ -43,28 +43,28 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
         let mut settings = settings.clone();
         settings.certify = false;
         settings.measure_power = false;
-        evaluate(changed, &path, model, &settings, Some(&run)).ok().map(|it| it.verdict)
+        evaluate(changed, &path, model, &settings, Some(&run)).ok().map(|it| it.judgement)
     };
     let doubts = Doubts { history: &history, model, settings: &settings, run: &run, check };
-    let clients = doubts.apply(&mut checked.verdict);
+    let clients = doubts.apply(&mut checked.judgement);
 
     // The rest explains the verdict, and says what it is worth. Both refer to incidents.
     if clients == Clients::Worked {
-        checked.verdict.incidents =
-            incidents::of_run(&history, &run.demands, &run.calms, &run.host);
-        run_warnings::add(&mut checked.verdict, &history, &run);
+        checked.judgement.incidents =
+            incidents::of_run(&history, &run.plan.demands, &run.calms, &run.host);
+        run_warnings::add(&mut checked.judgement, &history, &run);
     }
-    lost_responses::explain(&mut checked.verdict, &history);
-    injected_statuses::mark(&mut checked.verdict, &history, check);
-    outages::explain(&mut checked.verdict, directory, &history);
+    lost_responses::explain(&mut checked.judgement, &history);
+    injected_statuses::mark(&mut checked.judgement, &history, check);
+    outages::explain(&mut checked.judgement, directory, &history);
     checked.coverage = coverage::reached(&history, &run.traces);
-    Ok(Analysis::new(checked, Vec::new(), Vec::new()))
+    Ok(checked)
 }
 
 /// Gathers what the checks need of a run besides its history.
 fn read_run(
     directory: &Path,
-    file: RunFile,
+    plan: RunPlan,
     history: &History,
     limits: &InputLimits,
 ) -> Result<Run, Error> {
@@ -75,17 +75,13 @@ fn read_run(
     let is_running = history.phase("end").is_none();
     let wire = if is_running { Vec::new() } else { read_traces(&directory.join("wire"), limits)? };
 
-    let demands = file.demands.unwrap_or_else(|| Demands::of(history));
     Ok(Run {
         traces,
         wire,
-        host: Host::of(history, file.plan.options.slow_host),
+        host: Host::of(history, plan.options.slow_host),
         growing: is_running.then_some(trace_directory),
-        plan: file.plan,
-        calms: calms(history, &demands),
-        demands,
-        skipped: file.skipped,
-        is_simulated: file.is_simulated,
+        calms: calms(history, &plan.demands),
+        plan,
     })
 }
 
@@ -94,5 +90,5 @@ fn read_traces(directory: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Err
     if !directory.is_dir() {
         return Ok(Vec::new());
     }
-    Ok(trace::read_dir_with(directory, limits)?)
+    Ok(trace::read_dir(directory, limits)?)
 }

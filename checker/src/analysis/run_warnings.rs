@@ -1,17 +1,17 @@
 //! Adds the warnings of a run to its verdict, given the limits that its workload sets on outages.
 
 use checker_base::history::{Access, History};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_run_checks::warnings::{OutageLimits, warnings};
 use checker_run_checks::{availability, progress};
 use checker_timeline::demands::ProgressOf;
 
-use super::run_verdict::RunVerdict;
+use super::judgement::Judgement;
 use crate::checks::Run;
 
 /// Adds the warnings to a verdict that has its reports and its incidents.
-pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
+pub(super) fn add(verdict: &mut Judgement, history: &History, run: &Run) {
     let has_failed = |name| verdict.check(name).is_some_and(reports_outage);
     let limits = OutageLimits {
         tolerated: tolerated_outage(run),
@@ -20,7 +20,7 @@ pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
         of_writes: write_limit(run),
     };
     for warning in warnings(run.degradation(history), &verdict.incidents, limits) {
-        if run.demands.allowed_warnings.contains(&warning.kind) {
+        if run.plan.demands.allowed_warnings.contains(&warning.kind) {
             verdict.allowed_warnings.push(warning);
         } else {
             verdict.warnings.push(warning);
@@ -29,7 +29,7 @@ pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
 }
 
 /// An outage that a slow host may explain must not hide one that it cannot.
-fn reports_outage(check: &Report) -> bool {
+fn reports_outage(check: &CheckReport) -> bool {
     check.verdict != Verdict::Valid && !check.is_exempt()
 }
 
@@ -48,7 +48,7 @@ fn write_limit(run: &Run) -> Option<u64> {
     let mut limits = write_gap_limits(run);
     limits.extend(run.plan.expect.recovers_within);
     if let Some(progress) = run.plan.expect.progress
-        && run.demands.progress == ProgressOf::Writes
+        && run.plan.demands.progress == ProgressOf::Writes
     {
         limits.push(progress.within_ns);
     }

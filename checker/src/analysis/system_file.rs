@@ -8,7 +8,7 @@ mod tests;
 
 use checker_base::history::{History, Outcome, View};
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::name;
 use checker_base::verdict::Verdict;
 use checker_run_checks::client_errors::{ClientError, Exchanges};
@@ -16,7 +16,7 @@ use checker_run_checks::evidence;
 use checker_timeline::demands::ClientKind;
 
 use super::ambiguity;
-use super::run_verdict::RunVerdict;
+use super::judgement::Judgement;
 use crate::checks::{Class, Run};
 use crate::settings::Settings;
 
@@ -27,7 +27,7 @@ pub(super) struct Doubts<'a> {
     pub(super) settings: &'a Settings,
     pub(super) run: &'a Run,
     /// Checks the run again with another history.
-    pub(super) check: &'a dyn Fn(&History) -> Option<RunVerdict>,
+    pub(super) check: &'a dyn Fn(&History) -> Option<Judgement>,
 }
 
 /// Whether the clients of a run could tell when the system served.
@@ -39,8 +39,8 @@ pub(super) enum Clients {
 
 impl Doubts<'_> {
     /// Makes the checks unknown whose verdict may come from the file.
-    pub(super) fn apply(&self, verdict: &mut RunVerdict) -> Clients {
-        let Some(client) = self.run.demands.client else { return Clients::Worked };
+    pub(super) fn apply(&self, verdict: &mut Judgement) -> Clients {
+        let Some(client) = self.run.plan.demands.client else { return Clients::Worked };
         let has_rules = client == ClientKind::Rules;
 
         let error = ClientError::find(self.history, &self.run.plan.expect.ok, &self.run.host);
@@ -63,7 +63,7 @@ impl Doubts<'_> {
     /// Withdraws the violations that disappear if the failures of one kind of operation count as
     /// *info*. With `ok: status == 200` and `fail: status != 200`, for example, a server that
     /// responds with 204 seems to apply every write that it refuses.
-    fn withdraw_violations_from(&self, attempt: View<'_>, verdict: &mut RunVerdict) {
+    fn withdraw_violations_from(&self, attempt: View<'_>, verdict: &mut Judgement) {
         let mut failures = Vec::new();
         for (place, operation) in self.history.views().enumerate() {
             if operation.f() == attempt.f() && operation.outcome() == Outcome::Fail {
@@ -81,13 +81,13 @@ impl Doubts<'_> {
         for check in verdict.checks.iter_mut().filter(|it| it.verdict == Verdict::Invalid) {
             let other = without_failures.check(&check.name);
             if other.is_some_and(|other| other.verdict != Verdict::Invalid) {
-                *check = Report::possible_violation(&check.name, check.summary(), &cause);
+                *check = CheckReport::possible_violation(&check.name, check.summary(), &cause);
             }
         }
     }
 
     /// Reports a response that no rule covers, if its likely meaning changes the result of a check.
-    fn report_decisive_response(&self, verdict: &mut RunVerdict) {
+    fn report_decisive_response(&self, verdict: &mut Judgement) {
         for reading in ambiguity::without_rule(self.history, self.model, self.settings) {
             let Some(other) = (self.check)(&reading.history) else { continue };
             let Some(consequence) = difference(verdict, &other) else { continue };
@@ -109,13 +109,13 @@ impl Doubts<'_> {
     }
 }
 
-fn is_safety_violation(check: &Report) -> bool {
+fn is_safety_violation(check: &CheckReport) -> bool {
     Class::of(check) == Class::Safety && check.verdict == Verdict::Invalid
 }
 
 /// Names a check that has another result in the other reading: one of safety that no longer holds,
 /// or else one whose complaint comes from these responses.
-fn difference(verdict: &RunVerdict, other: &RunVerdict) -> Option<String> {
+fn difference(verdict: &Judgement, other: &Judgement) -> Option<String> {
     let pairs = verdict.checks.iter().filter_map(|check| Some((check, other.check(&check.name)?)));
     let mut pairs = Vec::from_iter(pairs);
     for (check, changed) in &pairs {
@@ -131,19 +131,19 @@ fn difference(verdict: &RunVerdict, other: &RunVerdict) -> Option<String> {
 }
 
 /// Clients that do not work cannot tell whether the system served.
-fn withdraw_outages(verdict: &mut RunVerdict) {
+fn withdraw_outages(verdict: &mut Judgement) {
     for check in &mut verdict.checks {
         let is_outage = Class::of(check) == Class::Outage && check.verdict != Verdict::Valid;
         if is_outage {
             let detail = "not checked, because the clients did not work";
-            *check = Report::new(&check.name, Verdict::Unknown, detail);
+            *check = CheckReport::new(&check.name, Verdict::Unknown, detail);
         }
     }
 }
 
 /// Reports a doubt as the check `evidence`, and merges the verdicts again.
-fn report(doubt: String, verdict: &mut RunVerdict) {
-    let mut report = Report::new(evidence::NAME, Verdict::Unknown, doubt);
+fn report(doubt: String, verdict: &mut Judgement) {
+    let mut report = CheckReport::new(evidence::NAME, Verdict::Unknown, doubt);
     report.attachments.doubts_system_file = true;
     match verdict.checks.iter_mut().find(|check| check.name == evidence::NAME) {
         Some(check) => *check = report,

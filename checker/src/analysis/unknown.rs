@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::{FailureReason, Verdict};
 
-use super::run_verdict::RunVerdict;
+use super::judgement::Judgement;
 use crate::checks::{self, Class, Tag, has_tag};
 
 const TRY_SYSTEM_FILE: &str = "run `faultline doctor` on the workload or its system file, to see \
@@ -15,8 +15,8 @@ const TRY_SYSTEM_FILE: &str = "run `faultline doctor` on the workload or its sys
 #[derive(Clone, Copy, Debug)]
 pub struct Unknown<'a> {
     /// The check that gives the reason.
-    pub check: &'a Report,
-    run: &'a RunVerdict,
+    pub check: &'a CheckReport,
+    run: &'a Judgement,
 }
 
 /// How well a check explains an unknown verdict, the best first.
@@ -41,7 +41,7 @@ enum Explanation {
 
 impl<'a> Unknown<'a> {
     /// Returns the reason, if the verdict is unknown.
-    pub fn of(run: &'a RunVerdict) -> Option<Self> {
+    pub fn of(run: &'a Judgement) -> Option<Self> {
         if run.verdict != Verdict::Unknown {
             return None;
         }
@@ -56,7 +56,7 @@ impl<'a> Unknown<'a> {
 
     /// Whether a slow host made the run unknown, and nothing else in it points to a bug.
     pub fn is_only_due_to_host(&self) -> bool {
-        let is_explained = |check: &Report| {
+        let is_explained = |check: &CheckReport| {
             if check.has_possible_violation {
                 return false;
             }
@@ -65,7 +65,7 @@ impl<'a> Unknown<'a> {
         self.is_due_to_host() && unknown_checks(self.run).all(is_explained)
     }
 
-    fn host_has_affected(&self, check: &Report) -> bool {
+    fn host_has_affected(&self, check: &CheckReport) -> bool {
         let Some(host) = unknown_checks(self.run).find(|it| Class::of(it) == Class::Host) else {
             return false;
         };
@@ -117,7 +117,7 @@ impl<'a> Unknown<'a> {
     }
 
     /// Whether a check is unknown by chance, so that another attempt may well decide it.
-    fn is_bad_luck(&self, check: &Report) -> bool {
+    fn is_bad_luck(&self, check: &CheckReport) -> bool {
         let saw_violation = check.has_possible_violation || check.is_exempt();
         if saw_violation {
             return false;
@@ -143,7 +143,7 @@ impl fmt::Display for Unknown<'_> {
 }
 
 impl Explanation {
-    fn of(check: &Report, run: &RunVerdict) -> Self {
+    fn of(check: &CheckReport, run: &Judgement) -> Self {
         if has_tag(check, Tag::ReportsIncompleteRun) {
             return Self::IncompleteRun;
         }
@@ -174,7 +174,7 @@ impl Explanation {
     }
 }
 
-fn unknown_checks(run: &RunVerdict) -> impl Iterator<Item = &Report> {
+fn unknown_checks(run: &Judgement) -> impl Iterator<Item = &CheckReport> {
     run.checks.iter().filter(|check| check.verdict == Verdict::Unknown)
 }
 
@@ -184,10 +184,10 @@ mod tests {
 
     #[test]
     fn failed_hook_is_named_before_the_node_that_it_left_down() {
-        let alive = Report::new("nodes-alive", Verdict::Unknown, "db-3 was down");
-        let mut faults = Report::new("faults-effective", Verdict::Unknown, "the hook failed");
+        let alive = CheckReport::new("nodes-alive", Verdict::Unknown, "db-3 was down");
+        let mut faults = CheckReport::new("faults-effective", Verdict::Unknown, "the hook failed");
         faults.attachments.failed_hook = Some("`ssh db-3 heal`".into());
-        let run = RunVerdict::of_checks(vec![alive, faults]);
+        let run = Judgement::of_checks(vec![alive, faults]);
 
         let unknown = Unknown::of(&run).unwrap();
         assert_eq!(unknown.to_string(), "faults-effective: the hook failed");
@@ -196,11 +196,12 @@ mod tests {
 
     #[test]
     fn slow_host_does_not_explain_a_check_that_it_has_not_affected() {
-        let unknown = |name| Report::new(name, Verdict::Unknown, "");
-        let late = Report { exempt_ns: Some(1), ..unknown("recovery") };
+        let unknown = |name| CheckReport::new(name, Verdict::Unknown, "");
+        let mut late = unknown("recovery");
+        late.exempt_ns = Some(1);
         let mut host = unknown("host");
         host.attachments.affected = Some(vec!["recovery".into()]);
-        let mut run = RunVerdict::of_checks(vec![late, host]);
+        let mut run = Judgement::of_checks(vec![late, host]);
         run.operations.insert("read".into(), Default::default());
         assert!(Unknown::of(&run).unwrap().is_only_due_to_host());
 

@@ -10,10 +10,11 @@ use checker_base::history::{History, Shape, ValueId};
 use checker_base::input::{self, InputLimits};
 use checker_base::models::{Family, InitialValues, Model};
 use checker_base::proof::{Dependency, Edge, ObjectProof, Proof};
+use checker_base::report::{CheckReport, Violation};
 use checker_base::specification::CustomObject;
-use checker_base::verdict::{CheckReport, Verdict, Violation};
+use checker_base::verdict::Verdict;
 use checker_verifier::{
-    Accepted, Claim, Failure, Refusal, VerifyLimits, consistency_of, keys, verify_within,
+    Accepted, Claim, Refusal, VerifyLimits, consistency_of, keys, verify_within,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -27,6 +28,7 @@ pub const FORMAT: u32 = 1;
 /// A certificate: the verdict on a history, and its proof.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct Certificate {
     /// The version of this format, [`FORMAT`].
     pub format: u32,
@@ -120,6 +122,7 @@ pub struct EdgeDocument {
 
 /// Why a certificate cannot be read or written.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Error {
     /// The file cannot be read or written.
     #[error("{}: {source}", path.display())]
@@ -263,18 +266,6 @@ impl Certificate {
         object: Option<&Arc<CustomObject>>,
         limits: VerifyLimits,
     ) -> Result<Accepted, Refusal> {
-        self.verify_in_detail(history, file, object, limits).map_err(|failure| failure.refusal)
-    }
-
-    /// Like [`Certificate::verify_within`], but also says which limit was reached.
-    #[doc(hidden)]
-    pub fn verify_in_detail(
-        &self,
-        history: &History,
-        file: &Fingerprint,
-        object: Option<&Arc<CustomObject>>,
-        limits: VerifyLimits,
-    ) -> Result<Accepted, Failure> {
         let model = self.model.parse::<Model>().map_err(Refusal::Undecided)?;
         let history = match object {
             Some(object) => {

@@ -9,7 +9,7 @@ mod fingerprint;
 
 pub use checker_base::proof::{Dependency, Edge, ObjectProof, Proof};
 pub use checker_verifier::{
-    Accepted, Claim, Failure, Limit, Refusal, VerifyLimits, consistency_of, verify, verify_all,
+    Accepted, Claim, Limit, Refusal, VerifyLimits, consistency_of, verify, verify_all,
     verify_described,
 };
 

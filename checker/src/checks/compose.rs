@@ -4,19 +4,19 @@ use std::time::Instant;
 
 use checker_algorithms::transactions::{Consistency, Drawing};
 use checker_base::proof::ObjectProof;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_run_checks::exemptions::outages;
 
 use super::input::Input;
 use super::{Check, Error, Output, Task};
+use crate::checks::guard;
 use crate::mutation::Spent;
-use crate::properties::guard;
 
 /// What all checks returned.
 #[derive(Debug, Default)]
 pub(crate) struct Results {
-    pub(crate) reports: Vec<Report>,
+    pub(crate) reports: Vec<CheckReport>,
     /// The proofs of the last check that has any.
     pub(crate) proofs: Option<Proofs>,
     pub(crate) drawings: Vec<Drawing>,
@@ -91,7 +91,7 @@ impl Task<'_> {
             && report.verdict != Verdict::Valid
             && let Some(shown) = self.unavailability(report, input)
         {
-            outages::exempt(report, shown, input.history, &run.demands);
+            outages::exempt(report, shown, input.history, &run.plan.demands);
         }
         Ok(output)
     }

@@ -7,18 +7,16 @@ use checker_algorithms::linearizability::Limits;
 use checker_algorithms::transactions::Consistency;
 use checker_base::history::History;
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::trace::Trace;
 use checker_run_checks::degradation::Degradation;
-use checker_run_checks::skipped_checks::Skipped;
 use checker_timeline::baseline::{Calm, DEFAULT_LIMIT};
-use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
 
 use super::Task;
-use super::plan::CheckPlan;
 use crate::mutation::Spent;
 use crate::settings::Settings;
+use checker_timeline::plan::RunPlan;
 
 /// The input of a check.
 #[derive(Clone, Copy)]
@@ -40,16 +38,14 @@ pub(crate) struct Input<'a> {
     /// All checks that were selected.
     pub(super) tasks: &'a [Task<'a>],
     /// The reports of the checks before this one.
-    pub(super) earlier: &'a [Report],
+    pub(super) earlier: &'a [CheckReport],
     /// How long the earlier checks took.
     pub(super) spent: Spent,
 }
 
 /// What a run directory has beside its history.
 pub(crate) struct Run {
-    pub(crate) plan: CheckPlan,
-    pub(crate) demands: Demands,
-    pub(crate) skipped: Skipped,
+    pub(crate) plan: RunPlan,
     pub(crate) traces: Vec<Trace>,
     /// What the nodes sent each other, in the form of traces. Empty unless their links were read
     /// and the run has ended.
@@ -59,14 +55,19 @@ pub(crate) struct Run {
     pub(crate) calms: Vec<Calm>,
     /// The directory of the traces, if the run still goes on.
     pub(crate) growing: Option<PathBuf>,
-    pub(crate) is_simulated: bool,
 }
 
 impl Run {
     /// Returns what is needed to compare its history with the baseline.
     pub(crate) fn degradation<'a>(&'a self, history: &'a History) -> Degradation<'a> {
         let limit = Duration::from_nanos(self.plan.expect.recovers_within.unwrap_or(DEFAULT_LIMIT));
-        Degradation { history, demands: &self.demands, host: &self.host, calms: &self.calms, limit }
+        Degradation {
+            history,
+            demands: &self.plan.demands,
+            host: &self.host,
+            calms: &self.calms,
+            limit,
+        }
     }
 }
 

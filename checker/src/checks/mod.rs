@@ -4,12 +4,13 @@
 //! `select.rs` chooses the rows for a history or a run, and `compose.rs` runs them. A check that
 //! panics is *unknown*, and the others still report.
 
+pub(crate) mod by_model;
 mod class;
 mod compose;
+pub(crate) mod guard;
 mod input;
 mod models;
 mod mutation_score;
-pub(crate) mod plan;
 mod runs;
 mod select;
 mod table;
@@ -23,14 +24,14 @@ mod unframed;
 use checker_algorithms::transactions::{Consistency, Drawing, InvalidTransaction};
 use checker_base::models::Model;
 use checker_base::proof::ObjectProof;
-use checker_base::report::{Report, ViolationGroup};
+use checker_base::report::{CheckReport, ViolationGroup};
 use checker_base::trace;
 use checker_base::verdict::Verdict;
 
 pub use self::class::Class;
 pub(crate) use self::compose::{Results, compose};
 pub(crate) use self::input::{Input, Run};
-pub(crate) use self::select::{check_model, of_history, of_model, of_run};
+pub(crate) use self::select::{check_model, models_of, of_history, of_model, of_run};
 use self::table::{CHECKS, Row};
 pub(crate) use self::tag::Tag;
 
@@ -41,30 +42,30 @@ pub fn check_names() -> impl Iterator<Item = &'static str> {
 
 impl Class {
     /// Returns the class of the check that made a report.
-    pub fn of(report: &Report) -> Self {
+    pub fn of(report: &CheckReport) -> Self {
         Row::of(&report.name).class
     }
 }
 
 /// Returns the violations of a report by kind. One without operations is on those of the `nodes`
 /// that its summary names.
-pub fn violation_groups(report: &Report, nodes: &[String]) -> Vec<ViolationGroup> {
+pub fn violation_groups(report: &CheckReport, nodes: &[String]) -> Vec<ViolationGroup> {
     ViolationGroup::all(report, nodes, Row::of(&report.name).stops_early)
 }
 
 /// Whether the check that made a report has a tag.
-pub(crate) fn has_tag(report: &Report, tag: Tag) -> bool {
+pub(crate) fn has_tag(report: &CheckReport, tag: Tag) -> bool {
     Row::of(&report.name).tags.contains(&tag)
 }
 
 /// Says what to do if a check is unknown.
-pub(crate) fn next_step(report: &Report) -> &'static str {
+pub(crate) fn next_step(report: &CheckReport) -> &'static str {
     let row = Row::of(&report.name);
     if report.has_possible_violation { row.next_step_if_suspect } else { row.next_step }
 }
 
 /// Returns the rank of a check among those that often leave others unknown, the lowest first.
-pub(crate) fn rank_as_cause(report: &Report) -> Option<u8> {
+pub(crate) fn rank_as_cause(report: &CheckReport) -> Option<u8> {
     Row::of(&report.name).cause
 }
 
@@ -124,7 +125,7 @@ impl Task<'_> {
 /// What a check returns. The default is that of a check that does not apply.
 #[derive(Debug, Default)]
 pub(crate) struct Output {
-    pub(crate) report: Option<Report>,
+    pub(crate) report: Option<CheckReport>,
     /// The proofs of the verdict, if the check has any.
     proofs: Option<Vec<ObjectProof>>,
     /// Drawings of the cycles among transactions.
@@ -140,14 +141,14 @@ impl Output {
     }
 }
 
-impl From<Option<Report>> for Output {
-    fn from(report: Option<Report>) -> Self {
+impl From<Option<CheckReport>> for Output {
+    fn from(report: Option<CheckReport>) -> Self {
         Self { report, ..Self::default() }
     }
 }
 
-impl From<Report> for Output {
-    fn from(report: Report) -> Self {
+impl From<CheckReport> for Output {
+    fn from(report: CheckReport) -> Self {
         Some(report).into()
     }
 }

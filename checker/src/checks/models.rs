@@ -6,13 +6,13 @@ use checker_algorithms::linearizability::{self, Limits};
 use checker_algorithms::transactions;
 use checker_base::history::History;
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_history_checks::total_queue;
 
 use super::input::Input;
 use super::{Check, Error, Output};
-use crate::properties::by_model;
+use crate::checks::by_model;
 
 /// The most steps of the search in a mutant. One that needs more counts as not detected.
 const MUTANT_STEPS: u64 = 4_096;
@@ -61,7 +61,7 @@ impl Custom {
     fn search(input: &Input<'_>, with_proofs: bool) -> Output {
         let Some(object) = &input.settings.object else {
             let reason = "the object file is missing";
-            return Report::new(linearizability::NAME, Verdict::Unknown, reason).into();
+            return CheckReport::new(linearizability::NAME, Verdict::Unknown, reason).into();
         };
         let (report, proofs) = linearizability::check_custom(
             input.prepared,
@@ -102,7 +102,7 @@ impl Check for Transactions {
 
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let Input { prepared, model, consistency, ref limits, .. } = *input;
-        let findings = transactions::find(prepared, model, consistency, limits);
+        let findings = transactions::check(prepared, model, consistency, limits);
         let findings = findings.map_err(Error::Operation)?;
         let drawings = transactions::draw_cycles(prepared, model, &findings.anomalies);
         Ok(Output { proofs: Some(findings.proofs), drawings, ..findings.report.into() })
@@ -113,7 +113,7 @@ impl Check for Transactions {
     }
 
     fn detects(&self, mutant: &Input<'_>) -> bool {
-        let limits = Limits { time: MUTANT_TIME, ..Limits::default() };
+        let limits = Limits::default().with_time(MUTANT_TIME);
         transactions::is_violated(mutant.prepared, mutant.model, mutant.consistency, &limits)
     }
 }

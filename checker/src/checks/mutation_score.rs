@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use checker_algorithms::linearizability::Limits;
 use checker_base::history::History;
 use checker_base::trace::Trace;
 use checker_base::verdict::Verdict;
@@ -27,7 +26,7 @@ impl Check for MutationScore {
         }
 
         // The speed of the host must decide no expectation, and change no report of a simulation.
-        let is_exact = !expected.is_empty() || input.run.is_some_and(|run| run.is_simulated);
+        let is_exact = !expected.is_empty() || input.run.is_some_and(|run| run.plan.simulated);
         let budget = if is_exact {
             Budget::full(&input.limits)
         } else {
@@ -43,7 +42,7 @@ fn measure(input: &Input<'_>, budget: &Budget) -> Scores {
     let own = input.tasks.iter().rfind(|task| task.is_of_model() && task.model == input.model);
     let subject = Subject {
         // Only the end shows what nodes have permanently, and a mutant is a short part.
-        history: if input.settings.options.eventual { None } else { Some(input.prepared) },
+        history: if input.settings.options.is_eventual() { None } else { Some(input.prepared) },
         model: input.model,
         consistency: own.map_or(input.consistency, |task| task.consistency),
         traces: input.traces,
@@ -76,7 +75,7 @@ impl<'a> Detectors<'a> {
             if self.budget.is_over() {
                 break;
             }
-            let limits = Limits { time: self.budget.left(), ..mutant.limits };
+            let limits = mutant.limits.with_time(self.budget.left());
             if task.detects(&Input { limits, ..*mutant }) {
                 has_detected.store(true, Relaxed);
                 return true;

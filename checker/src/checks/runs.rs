@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use checker_base::models::Model;
 use checker_base::nemesis::Note;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::trace::Trace;
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::{follower_reads, split_votes};
@@ -20,7 +20,7 @@ use super::input::{Input, Run};
 use super::{Check, Error, Output};
 
 /// A check of a run. It returns nothing if it does not apply.
-pub(super) struct OfRun(pub(super) fn(&Input<'_>, &Run) -> Option<Report>);
+pub(super) struct OfRun(pub(super) fn(&Input<'_>, &Run) -> Option<CheckReport>);
 
 impl Check for OfRun {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
@@ -29,7 +29,7 @@ impl Check for OfRun {
 }
 
 /// A check that also works on a history without a run. It returns nothing if it does not apply.
-pub(super) struct Always(pub(super) fn(&Input<'_>) -> Option<Report>);
+pub(super) struct Always(pub(super) fn(&Input<'_>) -> Option<CheckReport>);
 
 impl Check for Always {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
@@ -46,7 +46,7 @@ impl Check for Progress {
         let result = if let Some(run) = input.run
             && let Some(limit) = run.plan.expect.progress
         {
-            progress::check(input.history, limit, &run.demands, &run.host)
+            progress::check(input.history, limit, &run.plan.demands, &run.host)
         } else {
             Err("the run sets no limit for it".to_string())
         };
@@ -84,21 +84,21 @@ impl Check for Recovery {
 
 /// Checks that no node crashed. For an existing cluster, this applies only if a node was not ready,
 /// because the harness does not see its processes.
-pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     let has_line = |f: &str| input.history.nemesis().iter().any(|event| event.f == f);
     let applies = !has_line("nodes-found") || has_line(Note::NotReady.f());
     // Nodes that write traces keep the contract of the reference node.
     let contract =
         if input.traces.is_empty() { Contract::AnyProgram } else { Contract::ReferenceNode };
-    applies.then(|| nodes_alive::check_on(input.history, &run.demands, &run.host, contract))
+    applies.then(|| nodes_alive::check(input.history, &run.plan.demands, &run.host, contract))
 }
 
-pub(super) fn node_logs(input: &Input<'_>, run: &Run) -> Option<Report> {
-    node_logs::check_on(input.history, &run.demands)
+pub(super) fn node_logs(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+    node_logs::check(input.history, &run.plan.demands)
 }
 
 /// Measures availability, unless the run names that check.
-pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     if input.earlier.iter().any(|report| report.name == availability::NAME) {
         return None;
     }
@@ -112,18 +112,18 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<Report> {
 
 /// Checks recovery. A violation becomes unknown if a test command was still running at the limit,
 /// because the system may have been serving it.
-fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> Report {
+fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> CheckReport {
     let report = recovery::check(input.history, within, &run.host);
     let heal = input.history.phase("heal").map_or(0, |heal| heal.time);
     let limit = heal.saturating_add(within.as_nanos() as u64);
     if report.verdict == Verdict::Invalid && commands::is_busy_at(input.history, limit) {
         let detail = format!("{}, but a command was still running at that limit", report.detail);
-        return Report::new(recovery::NAME, Verdict::Unknown, detail);
+        return CheckReport::new(recovery::NAME, Verdict::Unknown, detail);
     }
     report
 }
 
-pub(super) fn operations(input: &Input<'_>) -> Option<Report> {
+pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {
     let none = BTreeMap::new();
     let expected = input.run.map_or(&none, |run| &run.plan.expect.ok);
     let object = input.settings.object_of(input.model);
@@ -132,7 +132,7 @@ pub(super) fn operations(input: &Input<'_>) -> Option<Report> {
     Some(operations::check_with_writes(input.history, expected, &writes))
 }
 
-pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     let keys = &run.plan.keys;
     match input.model {
         Model::Availability if keys.is_empty() => None, // A suite of commands has no objects.
@@ -142,32 +142,32 @@ pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<Report> {
     }
 }
 
-pub(super) fn faults_effective(input: &Input<'_>, run: &Run) -> Option<Report> {
-    Some(faults_effective::check_rules(input.history, &run.plan.expect.faults))
+pub(super) fn faults_effective(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+    Some(faults_effective::check(input.history, &run.plan.expect.faults))
 }
 
-pub(super) fn evidence(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn evidence(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     evidence::check(input.history, run.plan.expect.recovers_within.is_some())
 }
 
-pub(super) fn split_votes(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn split_votes(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     Some(split_votes::check(input.traces, run.plan.expect.split_votes?))
 }
 
-pub(super) fn durable_copies(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn durable_copies(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     Some(durable_copies::check(input.history, run.plan.expect.copies?))
 }
 
-pub(super) fn follower_reads(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn follower_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     Some(follower_reads::check(input.history, run.plan.expect.follower_reads?))
 }
 
-pub(super) fn messages_per_operation(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn messages_per_operation(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     messages_per_operation::check(input.history, run.plan.expect.messages_per_operation)
 }
 
 /// A slow host may be why other checks are unknown.
-pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<Report> {
+pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     let complete = run_complete(input);
     let checks: Vec<_> = input.earlier.iter().chain(&complete).collect();
     checker_run_checks::slow_host::check(&run.host, &checks, input.history)
@@ -175,7 +175,7 @@ pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<Report> {
 
 /// An incomplete history proves no pass. One that stands alone is complete, unless it comes from a
 /// run or its file is truncated.
-pub(super) fn run_complete(input: &Input<'_>) -> Option<Report> {
+pub(super) fn run_complete(input: &Input<'_>) -> Option<CheckReport> {
     let history = input.history;
     let applies =
         input.run.is_some() || history.phase("drive").is_some() || history.cut_off().is_some();
@@ -183,7 +183,7 @@ pub(super) fn run_complete(input: &Input<'_>) -> Option<Report> {
         return None;
     }
     let nodes = input.run.map_or(&[][..], |run| &run.plan.nodes);
-    Some(run_complete::check_files(history, untraced(nodes, input.traces)))
+    Some(run_complete::check(history, untraced(nodes, input.traces)))
 }
 
 /// Names the nodes without a trace in a run whose other nodes have one. Without any trace, the

@@ -4,46 +4,43 @@ use checker_algorithms::linearizability;
 use checker_algorithms::transactions::Consistency;
 use checker_base::history::History;
 use checker_base::models::{Family, Model};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::raft;
 use checker_run_checks::skipped_checks;
 
 use super::input::{Input, Run};
-use super::plan::CheckPlan;
 use super::table::{CHECKS, When};
 use super::{Check, Error, Output, Reads, Task};
-use crate::settings::{AnalysisOptions, Settings};
+use crate::settings::Settings;
+use checker_timeline::plan::RunPlan;
 
-impl CheckPlan {
-    /// The models by which the history is checked, and the consistency that transactions must have.
-    ///
-    /// # Errors
-    ///
-    /// If the model is not one of this version.
-    pub fn models(&self, settings: &AnalysisOptions) -> Result<(Vec<Model>, Consistency), String> {
-        let model = self.model.parse()?;
-        let mut models = Vec::new();
-        let mut consistency = settings.consistency;
-        for task in of_plan(self, model, settings.consistency) {
-            if !task.is_of_model() {
-                continue;
-            }
-            // The model of the history comes before the single properties.
-            if task.model == model {
-                consistency = task.consistency;
-                models.insert(0, model);
-            } else {
-                models.push(task.model);
-            }
+/// Returns the models by which the history of a run is checked, and the consistency that its
+/// transactions must have. Fails if the model is not one of this version.
+pub(crate) fn models_of(
+    plan: &RunPlan,
+    mut consistency: Consistency,
+) -> Result<(Vec<Model>, Consistency), String> {
+    let model = plan.model.parse()?;
+    let mut models = Vec::new();
+    for task in of_plan(plan, model, consistency) {
+        if !task.is_of_model() {
+            continue;
         }
-        Ok((models, consistency))
+        // The model of the history comes before the single properties.
+        if task.model == model {
+            consistency = task.consistency;
+            models.insert(0, model);
+        } else {
+            models.push(task.model);
+        }
     }
+    Ok((models, consistency))
 }
 
 /// Checks a history by one model, whose names its operations have.
-pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> Report {
-    let unknown = |detail: String| Report::new(model.name(), Verdict::Unknown, detail);
+pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> CheckReport {
+    let unknown = |detail: String| CheckReport::new(model.name(), Verdict::Unknown, detail);
     match of_model(model, settings.consistency).check(&Input::new(history, history, settings)) {
         Ok(output) => output.report.unwrap_or_else(|| unknown("nothing was checked".into())),
         Err(error) => unknown(error.to_string()),
@@ -70,7 +67,7 @@ pub(crate) fn of_history(model: Model, consistency: Consistency) -> Vec<Task<'st
 }
 
 /// Lists the checks that the plan of a run names. Its history has this model.
-pub(crate) fn of_plan(plan: &CheckPlan, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
+pub(crate) fn of_plan(plan: &RunPlan, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
     plan.checks.iter().map(|name| named(name, of_model(model, consistency))).collect()
 }
 
@@ -89,7 +86,7 @@ pub(crate) fn of_run(run: &Run, model: Model, consistency: Consistency) -> Vec<T
             _ => continue,
         };
         for name in names {
-            let is_skipped = run.skipped.checks.iter().any(|skipped| skipped == name);
+            let is_skipped = run.plan.skipped.checks.iter().any(|skipped| skipped == name);
             if !is_skipped {
                 tasks.push(Task { name, check: row.check, reads: Reads::Run, ..own });
             }
@@ -97,7 +94,7 @@ pub(crate) fn of_run(run: &Run, model: Model, consistency: Consistency) -> Vec<T
     }
 
     // Skipped checks run too, inside one report, so that the user sees what a pass leaves out.
-    if !run.skipped.is_empty() {
+    if !run.plan.skipped.is_empty() {
         let name = skipped_checks::NAME;
         tasks.push(Task { name, check: &SkippedChecks, reads: Reads::Run, ..own });
     }
@@ -142,7 +139,8 @@ struct SkippedChecks;
 
 impl Check for SkippedChecks {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
-        let Some(Run { skipped, .. }) = input.run else { return Ok(Output::default()) };
+        let Some(run) = input.run else { return Ok(Output::default()) };
+        let skipped = &run.plan.skipped;
         let own = of_model(input.model, input.consistency);
         let mut tasks = Vec::from_iter(skipped.checks.iter().map(|name| named(name, own)));
         let check = row(When::OptionalRule).unwrap_or(&Missing);
@@ -156,7 +154,7 @@ impl Check for SkippedChecks {
                 Ok(output) => reports.extend(output.report),
                 // Input that only a skipped check rejects must not end the others.
                 Err(error) => {
-                    reports.push(Report::new(task.name, Verdict::Unknown, error.to_string()))
+                    reports.push(CheckReport::new(task.name, Verdict::Unknown, error.to_string()))
                 }
             }
         }
@@ -170,6 +168,6 @@ struct Missing;
 impl Check for Missing {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let detail = "this version of faultline has no such check";
-        Ok(Report::new(input.name, Verdict::Unknown, detail).into())
+        Ok(CheckReport::new(input.name, Verdict::Unknown, detail).into())
     }
 }

@@ -23,11 +23,11 @@ fn written_and_read(read: u64) -> History {
     history(&[(0, "0 invoke write 1"), (1, "0 ok write 1"), (2, "0 invoke read"), (3, &read)])
 }
 
-fn reports(tasks: &[Task<'_>], history: &History, settings: &Settings) -> Vec<Report> {
+fn reports(tasks: &[Task<'_>], history: &History, settings: &Settings) -> Vec<CheckReport> {
     compose(tasks, &Input::new(history, history, settings)).unwrap().reports
 }
 
-fn verdicts(reports: &[Report]) -> Vec<(&str, Verdict)> {
+fn verdicts(reports: &[CheckReport]) -> Vec<(&str, Verdict)> {
     reports.iter().map(|report| (report.name.as_str(), report.verdict)).collect()
 }
 
@@ -84,14 +84,14 @@ fn specification_that_panics_is_unknown() {
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.ends_with("no rule for write"), "{}", report.detail);
 
-    let mut settings = Settings::default();
-    settings.base.object = Some(Arc::new(CustomObject {
+    let object = Some(Arc::new(CustomObject {
         text: String::new(),
         consistency: ObjectConsistency::Sequential,
         operations: vec!["write".into(), "read".into()],
         is_deterministic: true,
         specification: Arc::new(Panics),
     }));
+    let settings = Settings { object, ..Settings::default() };
     let tasks = of_history(Model::Described, Consistency::default());
     let expected = [("sequential", Verdict::Unknown), ("operations", Verdict::Valid)];
     assert_eq!(verdicts(&reports(&tasks, &history, &settings)), expected);
@@ -101,8 +101,7 @@ fn specification_that_panics_is_unknown() {
 fn no_mutant_is_tried_beyond_the_time_limit() {
     let tasks = of_history(Model::Register, Consistency::default());
     let is_measured = |time| {
-        let mut settings = Settings::default();
-        settings.base.measure_power = true;
+        let mut settings = Settings { measure_power: true, ..Settings::default() };
         settings.limits.time = time;
         let reports = reports(&tasks, &written_and_read(1), &settings);
         reports.iter().any(|report| report.name == mutation::NAME)
@@ -121,18 +120,15 @@ fn expectation_is_measured_unasked_and_is_unknown_at_the_time_limit() {
     let mut events: Vec<_> = (0..).zip(lines.iter().map(String::as_str)).collect();
     events.push((99, r#"nemesis info phase {"phase":"end"}"#));
     let history = history(&events);
-    let plan =
-        r#"{"model":"register","checks":["linearizable"],"expect":{"notices":{"lost_write":95}}}"#;
+    let plan = r#"{"judge":{"model":"register","checks":["linearizable"],
+        "expect":{"notices":{"lost_write":95}}}}"#;
     let run = Run {
         plan: serde_json::from_str(plan).unwrap(),
-        demands: Default::default(),
-        skipped: Default::default(),
         calms: Vec::new(),
         traces: Vec::new(),
         wire: Vec::new(),
         host: Host::of(&history, None),
         growing: None,
-        is_simulated: false,
     };
     let score_within = |time| {
         let mut settings = Settings::default();

@@ -1,6 +1,6 @@
 //! The checks that read the traces of nodes.
 
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::trace::{self, Trace};
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::{raft, told_leaders};
@@ -40,7 +40,7 @@ impl Check for OptionalRule {
             return Ok(Output::default()); // It is checked when its traces are complete.
         }
         let applies =
-            |report: &Report| report.verdict != Verdict::Unknown || report.has_unknown_case;
+            |report: &CheckReport| report.verdict != Verdict::Unknown || report.has_unknown_case;
         Ok(raft::check(input.name, input.traces).filter(applies).into())
     }
 }
@@ -67,7 +67,7 @@ impl Check for StateDigests {
         let history = input.history;
         let slow_host = input.settings.options.slow_host;
         let host = Host::of(history, slow_host);
-        with_second_reading(input, |traces| Some(state_digests::check_on(history, traces, &host)))
+        with_second_reading(input, |traces| Some(state_digests::check(history, traces, &host)))
     }
 
     /// Digests do not depend on the responses that mutants change.
@@ -83,7 +83,7 @@ fn needs_wire(input: &Input<'_>) -> bool {
         && input.traces.iter().all(|trace| trace.lines.is_empty())
 }
 
-fn on_wire(input: &Input<'_>) -> Option<Report> {
+fn on_wire(input: &Input<'_>) -> Option<CheckReport> {
     let run = input.run.filter(|run| !run.wire.is_empty())?;
     raft::wire::check(input.name, &run.wire, input.history)
 }
@@ -93,12 +93,12 @@ fn on_wire(input: &Input<'_>) -> Option<Report> {
 /// counts only if a second reading has it too.
 fn with_second_reading(
     input: &Input<'_>,
-    check: impl Fn(&[Trace]) -> Option<Report>,
+    check: impl Fn(&[Trace]) -> Option<CheckReport>,
 ) -> Result<Output, Error> {
     let growing = input.run.and_then(|run| run.growing.as_ref()).filter(|dir| dir.is_dir());
     match (check(input.traces), growing) {
         (Some(first), Some(dir)) if first.verdict == Verdict::Invalid => {
-            let traces = trace::read_dir_with(dir, &input.settings.input_limits)?;
+            let traces = trace::read_dir(dir, &input.settings.input_limits)?;
             Ok(check(&traces).map(|second| confirmed(first, second)).into())
         }
         (report, _) => Ok(report.into()),
@@ -106,14 +106,14 @@ fn with_second_reading(
 }
 
 /// Returns the second report if it repeats a violation of the first.
-fn confirmed(first: Report, second: Report) -> Report {
+fn confirmed(first: CheckReport, second: CheckReport) -> CheckReport {
     let is_old = |summary: &String| first.violations.iter().any(|old| old.summary == *summary);
     if second.violations.iter().any(|violation| is_old(&violation.summary)) {
         return second;
     }
     let detail =
         "the traces are still being written, and a second reading did not confirm the violation";
-    Report::new(first.name, Verdict::Unknown, detail)
+    CheckReport::new(first.name, Verdict::Unknown, detail)
 }
 
 #[cfg(test)]

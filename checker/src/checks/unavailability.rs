@@ -1,7 +1,7 @@
 //! Which reports may only show that nodes did not serve. The test setup can exempt those.
 
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_run_checks::exemptions::outages::Unavailability;
 use checker_run_checks::state_digests;
@@ -14,7 +14,7 @@ impl Task<'_> {
     /// Returns what a report that is not valid may only mean.
     pub(super) fn unavailability(
         &self,
-        report: &Report,
+        report: &CheckReport,
         input: &Input<'_>,
     ) -> Option<Unavailability> {
         let may_be_lag = match Class::of(report) {
@@ -48,7 +48,7 @@ impl Task<'_> {
         }
         match self.model {
             Model::EventualCounter => true,
-            Model::SetFull => input.settings.options.eventual,
+            Model::SetFull => input.settings.options.is_eventual(),
             _ => false,
         }
     }

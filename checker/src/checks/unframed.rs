@@ -5,7 +5,7 @@
 
 use checker_base::history::{History, strip_unframed};
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 
 use super::{Error, Input, Output, Task};
 use crate::prepare;
@@ -63,5 +63,5 @@ impl Task<'_> {
 }
 
 fn unknown(suspected: Output) -> Output {
-    suspected.report.map(|it| Report::possible_violation(&it.name, it.summary(), CAUSE)).into()
+    suspected.report.map(|it| CheckReport::possible_violation(&it.name, it.summary(), CAUSE)).into()
 }

@@ -70,7 +70,7 @@ impl Anomaly {
         Self::ALL.into_iter().filter(fits).collect()
     }
 
-    /// Returns the name in workloads and metrics. Reports write it with spaces.
+    /// Returns the name in workloads and figures. Reports write it with spaces.
     pub fn name(self) -> &'static str {
         match self {
             Self::LostWrite => "lost_write",

@@ -47,7 +47,7 @@ impl Budget {
         let time = granted * 3 / 4; // The rest is for the mutants that have begun by then.
         let each = spent.on_history.max(Duration::from_nanos(1));
         let affordable = operations as f64 * time.div_duration_f64(each);
-        let search = Limits { time: time / 2, ..*limits };
+        let search = limits.with_time(time / 2);
         Self { begun: Instant::now(), time, affordable, search }
     }
 
@@ -73,7 +73,7 @@ mod tests {
 
     fn after(seconds: u64, limit: u64) -> Budget {
         let all = Duration::from_secs(seconds);
-        let limits = Limits { time: Duration::from_secs(limit), ..Limits::default() };
+        let limits = Limits::default().with_time(Duration::from_secs(limit));
         Budget::after(Spent { all, on_history: all }, 64_000, &limits)
     }
 

@@ -41,7 +41,7 @@ impl Mutation {
         edits::of_model(model).filter(fits).map(Self::of_edit).collect()
     }
 
-    /// Returns the name in workloads and metrics. Reports write it with spaces.
+    /// Returns the name in workloads and figures. Reports write it with spaces.
     pub fn name(self) -> &'static str {
         match self.0 {
             Kind::Edit(index) => KINDS[index].name,

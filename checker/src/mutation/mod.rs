@@ -31,12 +31,12 @@ use checker_base::history::History;
 use checker_base::models::Model;
 use checker_base::trace::Trace;
 
-pub use self::anomaly::{Anomaly, Anomaly as Lie};
+pub use self::anomaly::Anomaly;
 pub(crate) use self::budget::{Budget, Spent};
 pub use self::kind::Mutation;
 use self::sample::{MUTANTS, Series};
 pub(crate) use self::score::Scores;
-pub use self::score::{Noticed, describe, of, scores, scores_in, summary};
+pub use self::score::{Noticed, describe, scores};
 use self::serial::first;
 use self::witness::Witness;
 

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     fn budget(milliseconds: u64) -> Budget {
-        Budget::full(&Limits { time: Duration::from_millis(milliseconds), ..Limits::default() })
+        Budget::full(&Limits::default().with_time(Duration::from_millis(milliseconds)))
     }
 
     #[test]

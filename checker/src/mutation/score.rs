@@ -2,18 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::ops::Add;
-use std::str::FromStr;
 
+use crate::analysis::Judgement;
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::counted;
-use checker_base::verdict::{Judgement, Verdict};
+use checker_base::verdict::Verdict;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use serde_json::json;
 
 use super::NAME;
-use super::anomaly::Anomaly;
 use super::kind::Mutation;
 
 /// The fewest mutants that meet an expectation.
@@ -50,12 +48,12 @@ impl Add for Noticed {
 
 /// Returns what was measured in a run.
 pub fn scores(judgement: &Judgement) -> BTreeMap<Mutation, Noticed> {
-    parse_scores(released_metrics(judgement))
-}
-
-/// Like [`scores`], for the reports that can grow.
-pub fn scores_in(checks: &[Report]) -> BTreeMap<Mutation, Noticed> {
-    parse_scores(checks.iter().find(|check| check.name == NAME).map(|check| &check.metrics))
+    let figures = judgement.check(NAME).into_iter().flat_map(|check| &check.figures);
+    // The report has other figures too.
+    let scores = figures.filter_map(|(name, figure)| {
+        Some((name.parse().ok()?, serde_json::from_value(figure.clone()).ok()?))
+    });
+    scores.collect()
 }
 
 /// Says what was measured: `mutation score: lost write 60 %`.
@@ -66,16 +64,6 @@ pub fn describe(scores: &BTreeMap<Mutation, Noticed>) -> String {
         [] => "nothing was measured".to_string(),
         each => format!("mutation score: {}", each.join(", ")),
     }
-}
-
-/// Like [`scores`], for the kinds that are an [`Anomaly`].
-pub fn of(judgement: &Judgement) -> BTreeMap<Anomaly, Noticed> {
-    parse_scores(released_metrics(judgement))
-}
-
-/// Like [`describe`], for the kinds that are an [`Anomaly`].
-pub fn summary(found: &BTreeMap<Anomaly, Noticed>) -> String {
-    describe(&found.iter().map(|(anomaly, score)| ((*anomaly).into(), *score)).collect())
 }
 
 /// The result of mutation testing.
@@ -97,7 +85,7 @@ impl Scores {
 
     /// Reports the scores, and compares them with those that the run must reach, in percent.
     /// Returns nothing if there are neither.
-    pub(crate) fn report(&self, expected: &BTreeMap<String, f64>) -> Option<Report> {
+    pub(crate) fn report(&self, expected: &BTreeMap<String, f64>) -> Option<CheckReport> {
         if self.by_kind.is_empty() && expected.is_empty() {
             return None;
         }
@@ -106,8 +94,8 @@ impl Scores {
         let verdict = if remarks.is_empty() { Verdict::Valid } else { Verdict::Unknown };
         remarks.push(describe(&self.by_kind) + &self.extent());
         let detail = remarks.join("; ");
-        let metrics = self.by_kind.iter().map(|(kind, score)| (kind.name().into(), json!(score)));
-        Some(Report { metrics: metrics.collect(), ..Report::new(NAME, verdict, detail) })
+        let figures = self.by_kind.iter().map(|(kind, score)| (kind.name().into(), json!(score)));
+        Some(CheckReport::new(NAME, verdict, detail).with_figures(figures))
     }
 
     /// Says why a kind does not meet its expectation. A part of its mutants never does: which part
@@ -147,30 +135,17 @@ impl Scores {
     }
 }
 
-fn released_metrics(judgement: &Judgement) -> Option<&BTreeMap<String, Value>> {
-    judgement.checks.iter().find(|check| check.name == NAME).map(|check| &check.figures)
-}
-
-/// Parses the scores among the metrics of a report. Skips the kinds that `K` does not have.
-fn parse_scores<K: FromStr + Ord>(
-    metrics: Option<&BTreeMap<String, Value>>,
-) -> BTreeMap<K, Noticed> {
-    let scores = metrics.into_iter().flatten().filter_map(|(name, metric)| {
-        Some((name.parse().ok()?, serde_json::from_value(metric.clone()).ok()?))
-    });
-    scores.collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mutation::Anomaly;
 
     fn lost_writes(noticed: u32, told: u32) -> Scores {
         let by_kind = BTreeMap::from([(Anomaly::LostWrite.into(), Noticed { noticed, told })]);
         Scores { by_kind, ..Scores::default() }
     }
 
-    fn expecting(scores: &Scores, name: &str, percent: f64) -> Report {
+    fn expecting(scores: &Scores, name: &str, percent: f64) -> CheckReport {
         scores.report(&BTreeMap::from([(name.into(), percent)])).unwrap()
     }
 

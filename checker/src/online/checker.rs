@@ -5,16 +5,15 @@ use std::path::Path;
 use checker_algorithms::linearizability;
 use checker_base::history::{Event, EventType, Malformed, Process};
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::trace;
-use checker_base::verdict::CheckReport;
-use checker_timeline::demands::Demands;
+use checker_timeline::plan::RunPlan;
 
 use super::followed::Followed;
 use super::prefix::Prefix;
 use super::registers::Registers;
 use super::traces::Traces;
-use crate::analysis::{AnalysisOptions, CheckPlan};
+use crate::checks;
 use crate::settings::Settings;
 
 /// The most events that are kept while the model is unknown.
@@ -44,14 +43,8 @@ pub struct Checker {
 impl Checker {
     /// Creates a checker for a history that begins with the next event. The history is checked by
     /// all of these models, or by a guessed one if there is none. The model and the certificate in
-    /// `base_options` are ignored.
-    pub fn new(models: &[Model], base_options: &AnalysisOptions) -> Self {
-        Self::with_settings(models, &base_options.clone().into())
-    }
-
-    /// Like [`Self::new`], with all options.
-    pub fn with_settings(models: &[Model], settings: &Settings) -> Self {
-        let settings = &settings.merged();
+    /// the settings are ignored.
+    pub fn new(models: &[Model], settings: &Settings) -> Self {
         // Only the offline checker lets objects begin with a value.
         let begin_empty = settings.options.initial.is_empty();
         let is_register =
@@ -76,30 +69,10 @@ impl Checker {
     /// # Errors
     ///
     /// If this version does not know the model of the plan.
-    pub fn of_run(
-        plan: &CheckPlan,
-        traces: &Path,
-        base_options: &AnalysisOptions,
-    ) -> Result<Self, String> {
-        Self::with_demands(plan, &Demands::default(), traces, base_options)
-    }
-
-    /// Like [`Self::of_run`], with the options that a plan cannot hold.
-    ///
-    /// # Errors
-    ///
-    /// If this version does not know the model of the plan.
-    #[doc(hidden)]
-    pub fn with_demands(
-        plan: &CheckPlan,
-        demands: &Demands,
-        traces: &Path,
-        base_options: &AnalysisOptions,
-    ) -> Result<Self, String> {
-        let (models, consistency) = plan.models(base_options)?;
-        let base = Settings::from(AnalysisOptions { consistency, ..base_options.clone() });
-        let options = demands.options(&plan.options);
-        let checker = Self::with_settings(&models, &Settings { options, ..base });
+    pub fn of_run(plan: &RunPlan, traces: &Path, settings: &Settings) -> Result<Self, String> {
+        let (models, consistency) = checks::models_of(plan, settings.consistency)?;
+        let settings = Settings { consistency, options: plan.options.clone(), ..settings.clone() };
+        let checker = Self::new(&models, &settings);
         let traces = Traces::new(traces, &[&plan.checks[..], &plan.optional_checks].concat());
         Ok(Self { undetermined: None, traces: Some(traces), ..checker })
     }
@@ -111,11 +84,7 @@ impl Checker {
     ///
     /// If the event cannot follow the previous ones.
     pub fn push(&mut self, event: &Event) -> Result<Option<CheckReport>, Malformed> {
-        Ok(self.take_or_keep(event)?.map(CheckReport::from))
-    }
-
-    /// Keeps the event for later while the model is undetermined.
-    fn take_or_keep(&mut self, event: &Event) -> Result<Option<Report>, Malformed> {
+        // While the model is undetermined, the event is kept for later.
         let Some(waiting) = &mut self.undetermined else { return self.take(event) };
         waiting.push(event.clone());
         if waiting.len() < UNDETERMINED_EVENTS_MAX && !reports_change(event) {
@@ -146,7 +115,7 @@ impl Checker {
             (None, Some(traces)) => traces.look()?,
             (found, _) => found,
         };
-        Ok(found.map(CheckReport::from))
+        Ok(found)
     }
 
     /// Returns how many blocks and writes of registers operations can still join
@@ -182,12 +151,12 @@ impl Checker {
         }
     }
 
-    fn take(&mut self, event: &Event) -> Result<Option<Report>, Malformed> {
+    fn take(&mut self, event: &Event) -> Result<Option<CheckReport>, Malformed> {
         if let Some(prefix) = &mut self.prefix {
             prefix.push(event)?;
         }
         let Some(registers) = &mut self.registers else { return Ok(None) };
-        let violation = registers.check(event)?;
+        let violation = registers.push(event)?;
         if let Some(fallback) = &mut self.fallback {
             fallback.push(event)?;
         }
@@ -196,7 +165,7 @@ impl Checker {
         }
         Ok(violation.map(|violation| {
             let detail = "no order of the operations explains this completion";
-            Report::invalid(linearizability::NAME, detail, vec![violation])
+            CheckReport::invalid(linearizability::NAME, detail, vec![violation])
         }))
     }
 }

@@ -4,7 +4,6 @@
 use checker_algorithms::linearizability;
 use checker_base::history::{Event, EventType, History, NEVER, Outcome, Process};
 use checker_base::report::{Fingerprint, OperationReport, Violation};
-use checker_base::sort::SharedSort;
 use checker_base::text::{describe_value, name};
 use serde_json::Value;
 
@@ -114,7 +113,7 @@ impl Contradiction {
         let mut operations = self.operations.clone();
         operations.push(self.culprit);
         // An operation may be here both open and completed. Keep the completed copy.
-        operations.shared_sort_by_key(|operation| (operation.invoked, operation.completed == 0));
+        operations.sort_by_key(|operation| (operation.invoked, operation.completed == 0));
         operations.dedup_by_key(|operation| operation.invoked);
         let is_culprit = |operation: &Operation| operation.invoked == self.culprit.invoked;
         let culprit = operations.iter().position(is_culprit)?;
@@ -142,22 +141,20 @@ impl Contradiction {
         };
         let mut shown = self.operations.clone();
         shown.push(self.culprit);
-        shown.shared_sort_by_key(|operation| operation.invoked);
+        shown.sort_by_key(|operation| operation.invoked);
         shown.dedup_by_key(|operation| operation.invoked);
-        Violation {
-            fingerprint: Fingerprint::of_object(
+        Violation::new(
+            Fingerprint::of_object(
                 "impossible result",
                 excerpt.key_text().is_some(),
                 &excerpt.object(),
             ),
-            summary: format!("{}: impossible result at {seconds:.3} s: {claim}", excerpt.object()),
-            time: Some(completed_time),
-            key: excerpt.key_text(),
-            explanation: vec![format!("{claim}, at {seconds:.3} s."), reason.into()],
-            operations: shown.iter().map(|operation| excerpt.report(operation)).collect(),
-            cycle: vec![],
-            outage: None,
-        }
+            format!("{}: impossible result at {seconds:.3} s: {claim}", excerpt.object()),
+            vec![format!("{claim}, at {seconds:.3} s."), reason.into()],
+        )
+        .at(completed_time)
+        .on_key(excerpt.key_text())
+        .with_operations(shown.iter().map(|operation| excerpt.report(operation)).collect())
     }
 }
 
@@ -182,7 +179,7 @@ impl Excerpt<'_> {
             };
             events.push(self.event(operation, operation.completed, event_type));
         }
-        events.shared_sort_by_key(|event| event.index);
+        events.sort_by_key(|event| event.index);
         History::pair(events).ok()
     }
 
@@ -234,14 +231,14 @@ impl Excerpt<'_> {
     }
 
     fn report(&self, operation: &Operation) -> OperationReport {
-        OperationReport {
-            process: operation.process,
-            node: operation.node.map(|node| name(&self.nodes[node as usize])),
-            operation: self.describe(operation),
-            outcome: operation.outcome.name().into(),
-            invoked: operation.invoked_time,
-            completed: if operation.completed == 0 { None } else { Some(operation.completed_time) },
-            source: None,
-        }
+        let mut report = OperationReport::default();
+        report.process = operation.process;
+        report.node = operation.node.map(|node| name(&self.nodes[node as usize]));
+        report.operation = self.describe(operation);
+        report.outcome = operation.outcome.name().into();
+        report.invoked = operation.invoked_time;
+        report.completed =
+            if operation.completed == 0 { None } else { Some(operation.completed_time) };
+        report
     }
 }

@@ -32,6 +32,6 @@ mod traces;
 #[cfg(test)]
 mod oracle;
 
-pub use self::checker::{Checker, Checker as Judge};
+pub use self::checker::Checker;
 pub use followed::Followed;
 pub use registers::Registers;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use checker_base::history::{Event, HistoryBuilder, Malformed};
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::specification::ObjectConsistency;
 
 use super::throttle::Throttle;
@@ -58,7 +58,7 @@ impl Prefix {
 
     /// Checks the history so far, if there is something new and the last look is long enough ago.
     /// Returns the first check that found a violation.
-    pub(super) fn look(&mut self) -> Option<Report> {
+    pub(super) fn look(&mut self) -> Option<CheckReport> {
         let is_due = self.is_new && self.left.is_none() && self.throttle.is_due();
         if !is_due {
             return None;
@@ -87,7 +87,7 @@ fn find_violation(
     growing: &HistoryBuilder,
     models: &[Model],
     settings: &Settings,
-) -> Result<Option<Report>, String> {
+) -> Result<Option<CheckReport>, String> {
     let history = growing.history();
     let guessed = [Model::guess(history)];
     let models = if models.is_empty() { &guessed } else { models };

@@ -7,7 +7,6 @@ use checker_base::history::{
 };
 use checker_base::report::Violation;
 use checker_base::text::name;
-use checker_base::verdict;
 use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
@@ -94,12 +93,7 @@ impl Registers {
     /// Processes the next event. Returns a violation if the events so far are not linearizable and
     /// those before were. Each key is reported at most once. Fails if the event cannot follow the
     /// previous ones.
-    pub fn push(&mut self, event: &Event) -> Result<Option<verdict::Violation>, Malformed> {
-        Ok(self.check(event)?.map(Into::into))
-    }
-
-    /// Like [`Self::push`], with the fingerprint of the violation.
-    pub(super) fn check(&mut self, event: &Event) -> Result<Option<Violation>, Malformed> {
+    pub fn push(&mut self, event: &Event) -> Result<Option<Violation>, Malformed> {
         self.events += 1;
         let line = self.events as usize;
         self.take(event).map_err(|reason| Malformed { line, reason })
@@ -346,7 +340,7 @@ mod tests {
     use super::*;
 
     /// Checks lines of `process type f value`.
-    fn follow(checker: &mut Registers, lines: &str) -> Vec<verdict::Violation> {
+    fn follow(checker: &mut Registers, lines: &str) -> Vec<Violation> {
         let lines = lines.lines().map(str::trim).filter(|line| !line.is_empty());
         lines.filter_map(|line| checker.push(&event(checker, line)).unwrap()).collect()
     }

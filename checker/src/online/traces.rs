@@ -8,13 +8,14 @@
 
 use std::path::{Path, PathBuf};
 
-use checker_base::report::Report;
+use checker_base::input::InputLimits;
+use checker_base::report::CheckReport;
 use checker_base::trace::{self, Trace};
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::raft;
 
 use super::throttle::Throttle;
-use crate::properties::guard::isolated;
+use crate::checks::guard::isolated;
 
 /// The traces of a running cluster.
 #[derive(Debug)]
@@ -43,23 +44,29 @@ impl Traces {
     /// # Errors
     ///
     /// If a trace is malformed.
-    pub(super) fn look(&mut self) -> Result<Option<Report>, trace::Error> {
+    pub(super) fn look(&mut self) -> Result<Option<CheckReport>, trace::Error> {
         if self.checks.is_empty() || !self.throttle.is_due() || !self.directory.is_dir() {
             return Ok(None);
         }
         let Self { directory, checks, suspected, .. } = self;
-        self.throttle.look(|| Ok(confirm(&trace::read_dir(directory)?, checks, suspected)))
+        self.throttle.look(|| {
+            Ok(confirm(&trace::read_dir(directory, &InputLimits::default())?, checks, suspected))
+        })
     }
 }
 
 /// Returns the first violation that the previous reading had too, and remembers all others.
-fn confirm(traces: &[Trace], checks: &[String], suspected: &mut Vec<String>) -> Option<Report> {
+fn confirm(
+    traces: &[Trace],
+    checks: &[String],
+    suspected: &mut Vec<String>,
+) -> Option<CheckReport> {
     // A check that panics is reported when the run has ended.
     let reports =
         checks.iter().filter_map(|name| isolated(name, || raft::check(name, traces)).ok()?);
     let violated: Vec<_> = reports.filter(|report| report.verdict == Verdict::Invalid).collect();
     let before = std::mem::take(suspected);
-    let summaries = |report: &Report| -> Vec<String> {
+    let summaries = |report: &CheckReport| -> Vec<String> {
         report.violations.iter().map(|violation| violation.summary.clone()).collect()
     };
     *suspected = violated.iter().flat_map(summaries).collect();

@@ -17,7 +17,7 @@ use checker_base::history::History;
 use checker_base::models::names::own_name;
 use checker_base::models::names::{canonical, others};
 use checker_base::models::{InitialValues, Model};
-use checker_base::options::CheckOptions;
+use checker_base::options::Options;
 use checker_base::text::name;
 use checker_history_checks::syntax::Syntax;
 use checker_history_checks::{delivery, lease, stream};
@@ -31,7 +31,7 @@ pub(crate) use self::unused::{unused_fields, unused_options, uses_field};
 pub(crate) fn for_model<'a>(
     history: &'a History,
     model: Model,
-    options: &CheckOptions,
+    options: &Options,
 ) -> Result<Cow<'a, History>, String> {
     let mut prepared = named(history, model)?;
     check_operations(&prepared, history, model)?;
@@ -55,7 +55,7 @@ pub(crate) fn with_initial_values<'a>(
     model: Model,
     initial: &InitialValues,
 ) -> Result<Cow<'a, History>, String> {
-    let mut options = CheckOptions::default();
+    let mut options = Options::default();
     options.initial = initial.clone();
     for_model(history, model, &options)
 }

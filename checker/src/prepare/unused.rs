@@ -4,7 +4,7 @@ use checker_base::history::mapping::is_note;
 use checker_base::history::wrapper::is_acknowledgement;
 use checker_base::history::{History, OUTPUT};
 use checker_base::models::Model;
-use checker_base::options::CheckOptions;
+use checker_base::options::Options;
 use checker_base::text::name;
 
 use super::syntax;
@@ -63,7 +63,7 @@ pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
 }
 
 /// Returns a warning on each option that the model does not use.
-pub(crate) fn unused_options(options: &CheckOptions, model: Model) -> impl Iterator<Item = String> {
+pub(crate) fn unused_options(options: &Options, model: Model) -> impl Iterator<Item = String> {
     let is_unused = move |option: &String| option != "initial" && !uses_option(model, option);
     options.names().into_iter().filter(is_unused).map(move |option| {
         let users = Model::all().filter(|other| uses_option(*other, &option));

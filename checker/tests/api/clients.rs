@@ -1,14 +1,13 @@
 //! A proof about a history file names the client and the line that this file has.
 
-use checker::analysis::{AnalysisOptions, judge};
+use checker::analysis::{Judgement, Settings, analyze};
 use checker::fingerprint::fingerprints;
-use checker::verdict::Judgement;
 use serde_json::json;
 
 fn checked(text: &str) -> Judgement {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    judge(file.path(), &AnalysisOptions::default()).unwrap().judgement
+    analyze(file.path(), &Settings::default()).unwrap().judgement
 }
 
 fn check_culprit(text: &str, expected: &str) {

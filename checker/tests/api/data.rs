@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use checker::analysis::{AnalysisOptions, judge};
+use checker::analysis::{Settings, analyze};
 use checker::history::{History, Tuples};
 use checker::models::Model;
 use checker::verdict::Verdict;
@@ -68,11 +68,9 @@ fn verdict(path: &Path, model: Model) -> Verdict {
         let history = with_initial_values(path);
         return checker::check(&history, model).verdict;
     }
-    judge(path, &AnalysisOptions { model: Some(model), ..AnalysisOptions::default() })
-        .unwrap()
-        .judgement
-        .checks[0]
-        .verdict
+    let mut settings = Settings::default();
+    settings.model = Some(model);
+    analyze(path, &settings).unwrap().judgement.checks[0].verdict
 }
 
 /// The registers of Knossos' history begin with 0, as its comment says: a first transaction writes

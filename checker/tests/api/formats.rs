@@ -537,7 +537,9 @@ fn sets_of_large_integers_have_one_order() {
 #[test]
 fn input_over_a_limit_is_refused_with_the_option_that_raises_it() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let limits = InputLimits { line_bytes: 2 << 20, expansion: 10, ..InputLimits::default() };
+    let mut limits = InputLimits::default();
+    limits.line_bytes = 2 << 20;
+    limits.expansion = 10;
     let check = |bytes: &[u8], limits: &InputLimits, expected: &str| {
         std::fs::write(file.path(), bytes).unwrap();
         let read = History::read_within(file.path(), Tuples::Detect, limits);
@@ -557,7 +559,9 @@ fn input_over_a_limit_is_refused_with_the_option_that_raises_it() {
         let bomb = pack(compression, &blank);
         check(&bomb, &limits, "it decompresses to more than 10 times its size; --max-expansion");
     }
-    let small = InputLimits { bytes: 100, bytes_in_memory: 50, ..limits };
+    let mut small = limits;
+    small.bytes = 100;
+    small.bytes_in_memory = 50;
     check(JSON.as_bytes(), &small, "it has more than 100 bytes of text; --max-bytes");
     check(&pack(Compression::Zstd, JSON.as_bytes()), &small, "more than 100 bytes");
     check(format!("[{JSON}]").as_bytes(), &small, "more than 50 bytes");

@@ -13,7 +13,7 @@ fn analysis(text: &str, arguments: &[&str]) -> Result<Analysis, String> {
         match argument {
             _ if argument.starts_with('{') => settings.options = argument.parse()?,
             _ if argument.contains('=') => settings.fields.add(argument)?,
-            _ => settings.base.model = Some(argument.parse()?),
+            _ => settings.model = Some(argument.parse()?),
         }
     }
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -24,14 +24,14 @@ fn analysis(text: &str, arguments: &[&str]) -> Result<Analysis, String> {
 #[track_caller]
 pub(crate) fn check(text: &str, arguments: &[&str], expected: Verdict) -> Analysis {
     let analysis = analysis(text, arguments).unwrap_or_else(|error| panic!("{error}\n{text}"));
-    let result = &analysis.judged.judgement;
+    let result = &analysis.judgement;
     assert_eq!(result.verdict, expected, "{text}\n{:#?}", result.checks);
     analysis
 }
 
 #[track_caller]
 pub(crate) fn check_rejected(text: &str, arguments: &[&str], expected: &str) {
-    let error = analysis(text, arguments).map(|analysis| analysis.judged.judgement).unwrap_err();
+    let error = analysis(text, arguments).map(|analysis| analysis.judgement).unwrap_err();
     assert!(error.contains(expected), "{error}\nlacks {expected}");
 }
 
@@ -81,7 +81,7 @@ fn map_is_a_value_if_such_maps_are_written() {
                 &format!(r#""op":"read","output":{{"value":1,"type":"a","version":{version}}}"#),
             )
     };
-    assert_eq!(check(&history(2), &[], Valid).judged.model, Model::Register);
+    assert_eq!(check(&history(2), &[], Valid).model, Model::Register);
     check(&history(1), &[], Invalid);
     let wrapped = line(1, r#""op":"write","input":1"#)
         + &line(3, r#""op":"read","output":{"value":1,"revision":7}"#);

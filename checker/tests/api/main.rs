@@ -15,7 +15,6 @@ mod online;
 mod properties;
 mod recordings;
 mod registers;
-mod settings;
 mod transaction_certificates;
 mod transactions;
 mod violation_groups;

@@ -3,13 +3,12 @@
 
 use std::path::Path;
 
-use checker::analysis::{AnalysisOptions, judge};
+use checker::analysis::{Settings, analyze};
 use checker::certificate::{Certificate, Fingerprint};
 use checker::history::{Event, Format, History, Tuples};
 use checker::models::InitialValues;
 use checker::online::Checker;
-use checker::properties::Options;
-use checker::{Model, Verdict};
+use checker::{Model, Options, Verdict};
 
 /// Builds JSON lines from operations that follow one another: `f argument response`.
 fn lines(operations: &str) -> String {
@@ -27,28 +26,34 @@ fn lines(operations: &str) -> String {
 }
 
 /// Checks a history like `faultline check`. Returns the verdict, or the error.
-fn checked(text: &str, options: &AnalysisOptions) -> Result<Verdict, String> {
+fn checked(text: &str, options: &Settings) -> Result<Verdict, String> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history");
     std::fs::write(&path, text).unwrap();
-    let checked = judge(&path, options).map_err(|error| error.to_string())?;
+    let checked = analyze(&path, options).map_err(|error| error.to_string())?;
     Ok(checked.judgement.checks[0].verdict)
 }
 
-fn of_model(model: Model) -> AnalysisOptions {
-    AnalysisOptions { model: Some(model), ..AnalysisOptions::default() }
+fn of_model(model: Model) -> Settings {
+    let mut settings = Settings::default();
+    settings.model = Some(model);
+    settings
 }
 
-fn beginning(states: &[&str]) -> AnalysisOptions {
+fn beginning(states: &[&str]) -> Settings {
     let mut initial = InitialValues::default();
     states.iter().for_each(|state| initial.add(state).unwrap());
-    let options = Options { initial, ..Options::default() };
-    AnalysisOptions { options, ..AnalysisOptions::default() }
+    let mut options = Options::default();
+    options.initial = initial;
+    let mut settings = Settings::default();
+    settings.options = options;
+    settings
 }
 
 /// Expects that a history is refused in line 2, with both values.
 fn is_refused(model: Option<Model>, operations: &str, values: [&str; 2]) {
-    let options = AnalysisOptions { model, ..AnalysisOptions::default() };
+    let mut options = Settings::default();
+    options.model = model;
     let text = lines(operations);
     let reason = checked(&text, &options).unwrap_err();
     assert!(values.iter().all(|value| reason.contains(value)), "{reason}");
@@ -92,9 +97,10 @@ txn [["r","x",null]] [["r","x",2]]"#,
 fn no_certificate_proves_what_a_response_hides() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
-    let certify = AnalysisOptions { certify: true, ..of_model(Model::Register) };
+    let mut certify = of_model(Model::Register);
+    certify.certify = true;
     std::fs::write(&path, lines("write 1 1\nread null 1")).unwrap();
-    let mut certificate = judge(&path, &certify).unwrap().certificate.unwrap();
+    let mut certificate = analyze(&path, &certify).unwrap().certificate.unwrap();
     std::fs::write(&path, lines("write 1 2\nread null 2")).unwrap();
     certificate.history.file = Fingerprint::of(&path).unwrap();
     let refused = |certificate: &Certificate| {
@@ -121,20 +127,20 @@ fn conversion_keeps_argument_and_response() {
 #[test]
 fn deleted_register_is_empty() {
     let read = |response| format!("write 1 1\ndelete null null\nread null {response}");
-    assert_eq!(checked(&lines(&read("null")), &AnalysisOptions::default()), Ok(Verdict::Valid));
-    assert_eq!(checked(&lines(&read("1")), &AnalysisOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(&read("null")), &Settings::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(&read("1")), &Settings::default()), Ok(Verdict::Invalid));
     let counted = "write 1 1\ndelete null 1\nread null null";
-    assert_eq!(checked(&lines(counted), &AnalysisOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(counted), &Settings::default()), Ok(Verdict::Valid));
     let text = "put \"a\" \"a\"\ndel null null\nget null \"a\"";
-    assert_eq!(checked(&lines(text), &AnalysisOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(text), &Settings::default()), Ok(Verdict::Invalid));
 }
 
 #[test]
 fn broadcast_that_no_later_read_has_is_lost() {
     let lost = "broadcast 0 0\nbroadcast 1 1\nread null [1]";
-    assert_eq!(checked(&lines(lost), &AnalysisOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(lost), &Settings::default()), Ok(Verdict::Invalid));
     let whole = "broadcast 0 0\nbroadcast 1 1\nread null [1,0]";
-    assert_eq!(checked(&lines(whole), &AnalysisOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(whole), &Settings::default()), Ok(Verdict::Valid));
 }
 
 #[test]
@@ -146,14 +152,14 @@ write [["w",2,1]] [["w",2,1]]
 read [["r",1,null],["r",2,null]] [["r",1,1],["r",2,{second}]]"#
         )
     };
-    assert_eq!(checked(&lines(&text("null")), &AnalysisOptions::default()), Ok(Verdict::Invalid));
-    assert_eq!(checked(&lines(&text("1")), &AnalysisOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(&text("null")), &Settings::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(&text("1")), &Settings::default()), Ok(Verdict::Valid));
 }
 
 #[test]
 fn register_may_begin_with_a_value() {
     let text = lines("read null 0\nwrite 31 31\nread null 31");
-    assert_eq!(checked(&text, &AnalysisOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&text, &Settings::default()), Ok(Verdict::Invalid));
     assert_eq!(checked(&text, &beginning(&["0"])), Ok(Verdict::Valid));
     assert_eq!(checked(&text, &beginning(&["1"])), Ok(Verdict::Invalid));
     assert!(checked(&text, &beginning(&["x=0"])).unwrap_err().contains("give the value alone"));
@@ -181,7 +187,8 @@ txn [["r","y",null],["r","x",null]] [["r","y",1],["r","x",0]]"#,
     );
     for consistency in ["serializable", "snapshot-isolation", "strict-serializable"] {
         let consistency = consistency.parse().unwrap();
-        let options = AnalysisOptions { consistency, ..beginning(&["x=0"]) };
+        let mut options = beginning(&["x=0"]);
+        options.consistency = consistency;
         assert_eq!(checked(&text, &options), Ok(Verdict::Invalid), "{consistency}");
     }
 }
@@ -205,7 +212,7 @@ fn operation_that_no_model_has_is_named_with_what_is_readable() {
 #[test]
 fn worker_that_keeps_its_number_is_advised_to_take_another() {
     let text = lines("add 1 1\nadd 2 2").replacen("\"ok\"", "\"info\"", 1);
-    let reason = checked(&text, &AnalysisOptions::default()).unwrap_err();
+    let reason = checked(&text, &Settings::default()).unwrap_err();
     assert!(reason.contains("line 3") && reason.contains("a new process number after"), "{reason}");
 }
 
@@ -248,12 +255,14 @@ fn transactions_of_a_session_are_in_order_where_they_touch() {
     };
     for consistency in ["strong-session-serializable", "strong-session-snapshot-isolation"] {
         let consistency = consistency.parse().unwrap();
-        let options = AnalysisOptions { consistency, certify: true, ..AnalysisOptions::default() };
+        let mut options = Settings::default();
+        options.consistency = consistency;
+        options.certify = true;
         assert_eq!(checked(&text(2), &options), Ok(Verdict::Valid), "{consistency}");
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("history.csv");
         std::fs::write(&path, text(1)).unwrap();
-        let checked = judge(&path, &options).unwrap();
+        let checked = analyze(&path, &options).unwrap();
         let checks = &checked.judgement.checks;
         assert_eq!(checks[0].verdict, Verdict::Invalid, "{consistency}: {checks:#?}");
         let history = History::read(&path).unwrap();

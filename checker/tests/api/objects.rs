@@ -3,12 +3,12 @@
 
 use std::str::FromStr;
 
-use checker::analysis::{self, AnalysisOptions, Limits};
+use checker::analysis::{self, Judgement, Limits, Settings};
 use checker::certificate::verify_all;
 use checker::history::History;
 use checker::linearizability::check_with_proofs;
 use checker::models::Model;
-use checker::verdict::{Judgement, Verdict};
+use checker::verdict::Verdict;
 
 /// Builds a history from `process type f value; …`. Values are JSON without blanks. Events are one
 /// millisecond apart.
@@ -32,8 +32,9 @@ fn history(text: &str) -> tempfile::NamedTempFile {
 
 fn evaluate(model: &str, text: &str) -> Judgement {
     let model = Model::from_str(model).unwrap();
-    let options = AnalysisOptions { model: Some(model), ..AnalysisOptions::default() };
-    analysis::judge(history(text).path(), &options).unwrap().judgement
+    let mut options = Settings::default();
+    options.model = Some(model);
+    analysis::analyze(history(text).path(), &options).unwrap().judgement
 }
 
 fn check_valid(model: &str, text: &str) {
@@ -115,7 +116,7 @@ fn failed_cas_can_be_a_violation_where_no_operation_succeeded() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mismatch = history.replace(r#""type":"fail""#, r#""error":"mismatch","type":"fail""#);
     std::fs::write(file.path(), mismatch).unwrap();
-    let checked = analysis::judge(file.path(), &AnalysisOptions::default()).unwrap();
+    let checked = analysis::analyze(file.path(), &Settings::default()).unwrap();
     assert_eq!(checked.judgement.verdict, Verdict::Invalid);
 }
 

@@ -5,7 +5,8 @@ use checker::history::{Event, History};
 use checker::linearizability::{self, Limits};
 use checker::models::Model;
 use checker::online::Registers;
-use checker::verdict::{Verdict, Violation};
+use checker::report::Violation;
+use checker::verdict::Verdict;
 use serde_json::json;
 
 /// Builds events from lines of `process type f value`, 10 ms apart.

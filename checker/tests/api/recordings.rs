@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use checker::analysis::{AnalysisOptions, judge};
+use checker::analysis::{Settings, analyze};
 use checker::history::{Format, History, Tuples};
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 
@@ -26,7 +26,7 @@ const FILES: [(&str, Verdict); 13] = [
 fn every_form_is_checked_as_intended() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     for (name, expected) in FILES {
-        let checked = judge(&directory.join(name), &AnalysisOptions::default());
+        let checked = analyze(&directory.join(name), &Settings::default());
         let result = checked.unwrap_or_else(|error| panic!("{error}")).judgement;
         assert_eq!(result.verdict, expected, "{name}: {:#?}", result.checks);
     }
@@ -415,7 +415,7 @@ fn value_that_may_be_truncated_neither_fails_nor_passes() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("history");
         std::fs::write(&path, text).unwrap();
-        judge(&path, &AnalysisOptions::default()).unwrap().judgement.verdict
+        analyze(&path, &Settings::default()).unwrap().judgement.verdict
     };
     let log = |written: &str, read: &str| {
         format!(

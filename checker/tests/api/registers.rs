@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use checker::analysis::{self, AnalysisOptions, Limits};
-use checker::verdict::{Judgement, Verdict};
+use checker::analysis::{self, Judgement, Limits, Settings};
+use checker::verdict::Verdict;
 use test_support::shared_data;
 
 /// Builds a history from lines of `process type f value [error]`. Values are JSON without blanks.
@@ -27,8 +27,9 @@ fn history(text: &str) -> String {
 fn evaluate(text: &str, limits: &Limits) -> Judgement {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    let options = AnalysisOptions { limits: *limits, ..AnalysisOptions::default() };
-    analysis::judge(file.path(), &options).unwrap().judgement
+    let mut options = Settings::default();
+    options.limits = *limits;
+    analysis::analyze(file.path(), &options).unwrap().judgement
 }
 
 /// Expects a violation with this name and these words in the explanation.
@@ -214,11 +215,11 @@ fn exceeded_limit_is_unknown_and_named() {
     }
     let text = history(&text);
     assert_eq!(evaluate(&text, &Limits::default()).verdict, Verdict::Valid);
-    let none = Limits { time: Duration::ZERO, ..Limits::default() };
+    let none = Limits::default().with_time(Duration::ZERO);
     let result = evaluate(&text, &none);
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(result.checks[0].detail.contains("time limit"), "{}", result.checks[0].detail);
-    let result = evaluate(&text, &Limits { memory_bytes: 1, ..Limits::default() });
+    let result = evaluate(&text, &Limits::default().with_memory_bytes(1));
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(result.checks[0].detail.contains("memory limit"), "{}", result.checks[0].detail);
 }
@@ -252,7 +253,7 @@ fn histories_of_etcd_get_their_known_verdicts() {
             continue;
         }
         let expected = if name.contains(".valid.") { Verdict::Valid } else { Verdict::Invalid };
-        let result = analysis::judge(&path, &AnalysisOptions::default()).unwrap().judgement;
+        let result = analysis::analyze(&path, &Settings::default()).unwrap().judgement;
         assert_eq!(result.verdict, expected, "{name}: {:#?}", result.checks);
         checked += 1;
     }

@@ -1,6 +1,6 @@
 //! Violations of one kind are counted, and the first is proven.
 
-use checker::report::{Report, Violation, ViolationGroup};
+use checker::report::{CheckReport, Violation, ViolationGroup};
 use checker::{History, Model};
 use serde_json::{Value, json};
 
@@ -24,10 +24,11 @@ fn groups(
     std::fs::write(&file, text).unwrap();
     let history = History::read(file.path()).unwrap();
     let check = match model {
-        Model::SetFull => checker::properties::set_full::check(&history, true),
+        Model::SetFull => {
+            checker::check_with(&history, model, &r#"{"linearizable":true}"#.parse().unwrap())
+        }
         _ => checker::linearizability::check(&history, model, &Default::default()),
     };
-    let check = Report::from(check);
     let with_proof = |group: ViolationGroup| (group.clone(), check.violations[group.proof].clone());
     checker::analysis::violation_groups(&check, &[]).into_iter().map(with_proof).collect()
 }

@@ -50,7 +50,9 @@ pub(crate) fn check(subject: &dyn Subject) {
             let random = (0..FORGERIES).map(|_| own.false_proofs(&mut random));
             for objects in all.iter().map(|other| other.certificate.objects.clone()).chain(random) {
                 let verdict = if own.is_valid { Verdict::Invalid } else { Verdict::Valid };
-                let forged = Certificate { verdict, objects, ..own.certificate.clone() };
+                let mut forged = own.certificate.clone();
+                forged.verdict = verdict;
+                forged.objects = objects;
                 assert!(own.verify(&forged).is_err(), "accepted {forged:?}\n{}", shown());
                 rejected += 1;
             }
@@ -78,7 +80,7 @@ impl Certified {
     fn of(subject: &dyn Subject, file: &File, (case, is_valid): (Case, bool)) -> Option<Self> {
         let mut settings = settings(subject, &case);
         settings.certify = true;
-        let checked = file.analyze(&json_lines(&case), &settings).ok()?.judged;
+        let checked = file.analyze(&json_lines(&case), &settings).ok()?;
         let written = serde_json::to_string(&checked.certificate?).unwrap();
         let certificate = serde_json::from_str(&written).unwrap();
         let history = History::read(file.path()).unwrap();

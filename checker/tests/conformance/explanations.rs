@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use checker::Model;
 use checker::history::Outcome;
-use checker::verdict::{OperationReport, Violation};
+use checker::report::{OperationReport, Violation};
 
 use crate::case::{Case, Op};
 use crate::subject::{File, Sample, Subject, cases, describe, samples};

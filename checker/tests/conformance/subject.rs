@@ -125,7 +125,7 @@ impl File {
         _ = std::fs::remove_file(&self.path);
         std::fs::write(&self.path, text).unwrap();
         let analysis = analyze(&self.path, settings).map_err(|error| error.to_string())?;
-        let checks = &analysis.judged.judgement.checks;
+        let checks = &analysis.judgement.checks;
         assert!(
             checks.iter().all(|check| !check.detail.contains("panicked")),
             "{checks:?}\n{text}"
@@ -139,7 +139,7 @@ impl File {
         text: &str,
         settings: &Settings,
     ) -> Result<CheckReport, String> {
-        Ok(self.analyze(text, settings)?.judged.judgement.checks.swap_remove(0))
+        Ok(self.analyze(text, settings)?.judgement.checks.swap_remove(0))
     }
 
     /// Checks a case in Faultline's own format, and returns the report of its model.

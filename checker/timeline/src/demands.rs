@@ -1,9 +1,8 @@
-//! What a workload asks of the checks, beyond the released `JudgePlan`. A new setting goes here.
+//! The part of the plan of a run that its history has a copy of.
 
 use std::collections::BTreeSet;
 
 use checker_base::history::{Cause, History, View};
-use checker_base::options::{CheckOptions, Options, StreamOptions};
 use checker_base::report::WarningKind;
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +18,6 @@ pub struct Demands {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub reads: BTreeSet<String>,
     /// Whether clients use only the leader that the harness sees, instead of trying every node.
-    /// It is part of the released `run.json`, although no check needs it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub routed: bool,
     /// The fraction of the rate before the first fault that the system must reach in the end.
@@ -28,13 +26,7 @@ pub struct Demands {
     /// The warnings that the workload accepts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allowed_warnings: BTreeSet<WarningKind>,
-    /// `stream`: whether one send may add several entries.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub at_least_once: bool,
-    /// `stream`: whether the log may drop any entry but its last.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub compacted: bool,
-    /// How the system file defines the clients, if it does. Older runs do not say.
+    /// How the system file defines the clients, if it does.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<ClientKind>,
 }
@@ -63,20 +55,10 @@ pub enum ProgressOf {
 }
 
 impl Demands {
-    /// Returns the options of a run, whose plan cannot hold all of them.
-    pub fn options(&self, of_plan: &Options) -> CheckOptions {
-        let stream = StreamOptions {
-            at_least_once: self.at_least_once,
-            compacted: self.compacted,
-            ..StreamOptions::default()
-        };
-        CheckOptions::with_stream(of_plan, stream)
-    }
-
     /// The `f` of a line with a copy, for a history that is checked without its run.
     pub const F: &str = "workload";
 
-    /// Reads that copy, which is also all that older runs have. The oldest have none.
+    /// Reads that copy, if the history has one.
     pub fn of(history: &History) -> Self {
         let line = history.nemesis().iter().find(|line| line.f == Self::F);
         line.and_then(|line| Self::deserialize(&line.value).ok()).unwrap_or_default()
@@ -95,23 +77,5 @@ impl Demands {
     /// read-only replica can refuse it too.
     pub fn tests_writing(&self, operation: &View<'_>) -> bool {
         self.is_write(operation) && operation.cause() != Some(Cause::State)
-    }
-}
-
-/// The checks that a run skips: the object `skipped` of `run.json`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-#[serde(default)]
-pub struct Skipped {
-    /// Their names.
-    pub checks: Vec<String>,
-    /// The names of those that are shown only if they find something to check.
-    pub optional_checks: Vec<String>,
-}
-
-impl Skipped {
-    /// Whether no check is skipped.
-    pub fn is_empty(&self) -> bool {
-        self.checks.is_empty() && self.optional_checks.is_empty()
     }
 }

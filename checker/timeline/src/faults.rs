@@ -79,15 +79,15 @@ fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport
         (Some(_), Some(error)) => format!("not applied: {error}"),
         (Some(end), None) => FaultLine::of(end).effect().unwrap_or_default().into(),
     };
-    FaultReport {
-        id: plan.fault.clone().unwrap_or_default(),
-        kind: kind.cloned().unwrap_or_else(|| plan.f.clone()),
-        action: action.map_or_else(|| in_words(&plan.value), Into::into),
-        began: done.map(|event| FaultLine::of(event).began_ns().unwrap_or(event.time)),
-        ended: end.map(|event| event.time),
-        effective: end.is_some_and(|end| FaultLine::of(end).effective() == Some(true)),
-        effect,
-    }
+    let mut report = FaultReport::default();
+    report.id = plan.fault.clone().unwrap_or_default();
+    report.kind = kind.cloned().unwrap_or_else(|| plan.f.clone());
+    report.action = action.map_or_else(|| in_words(&plan.value), Into::into);
+    report.began = done.map(|event| FaultLine::of(event).began_ns().unwrap_or(event.time));
+    report.ended = end.map(|event| event.time);
+    report.effective = end.is_some_and(|end| FaultLine::of(end).effective() == Some(true));
+    report.effect = effect;
+    report
 }
 
 /// A fault as it was planned, without the marks that only programs need:

@@ -17,8 +17,8 @@ use std::ops::Range;
 use checker_base::history::{Cause, History, View};
 use checker_base::nemesis::Note;
 use checker_base::quantiles::duration;
+use checker_base::report::CheckReport;
 pub use checker_base::report::EXCUSED;
-use checker_base::report::Report;
 use checker_base::verdict::Verdict;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -170,7 +170,7 @@ impl Host {
     }
 
     /// Builds the report. `exempt` names the checks that the host has made unknown.
-    pub fn report(&self, exempt: Vec<String>, is_violated: bool) -> Option<Report> {
+    pub fn report(&self, exempt: Vec<String>, is_violated: bool) -> Option<CheckReport> {
         let first = self.noise.first()?;
         let last = self.noise.last()?;
         let slow = self.slow(first.from, last.to);
@@ -187,9 +187,10 @@ impl Host {
             (Verdict::Valid, format!("{words}, which decided no check"))
         };
 
-        let mut metrics = self.metrics();
-        metrics.insert(LOST.into(), json!(slow));
-        let mut report = Report { metrics, ..Report::new(NAME, verdict, detail) };
+        let mut figures = self.figures();
+        figures.insert(LOST.into(), json!(slow));
+        let mut report = CheckReport::new(NAME, verdict, detail);
+        report.figures = figures;
         report.attachments.affected = Some(exempt);
         Some(report)
     }
@@ -212,7 +213,7 @@ impl Host {
     }
 
     /// The worst measurements of each phase.
-    fn metrics(&self) -> BTreeMap<String, Value> {
+    fn figures(&self) -> BTreeMap<String, Value> {
         let mut phases: BTreeMap<&str, (Spread, Spread)> = BTreeMap::new();
         for noise in &self.noise {
             let (scheduling, fsync) = phases.entry(&noise.phase).or_default();
@@ -251,16 +252,17 @@ impl Exemption {
     /// Makes a violation unknown if the same check finds none with a relaxed deadline.
     pub fn apply(
         exemption: Option<Self>,
-        report: Report,
-        relaxed: impl FnOnce(Self) -> Report,
-    ) -> Report {
+        report: CheckReport,
+        relaxed: impl FnOnce(Self) -> CheckReport,
+    ) -> CheckReport {
         if report.verdict != Verdict::Invalid {
             return report;
         }
         match exemption {
             Some(exemption) if relaxed(exemption).verdict != Verdict::Invalid => {
-                let unknown = exemption.report(&report.name, &report.detail);
-                Report { metrics: report.metrics, groups: report.groups, ..unknown }
+                let mut unknown = exemption.report(&report.name, &report.detail);
+                unknown.groups = report.groups;
+                unknown.with_figures(report.figures)
             }
             _ => report,
         }
@@ -277,11 +279,10 @@ impl Exemption {
     }
 
     /// The report of a check that this leaves unknown.
-    pub fn report(self, name: &str, what: &str) -> Report {
-        Report {
-            exempt_ns: Some(self.slow),
-            ..Report::new(name, Verdict::Unknown, self.doubt(what))
-        }
+    pub fn report(self, name: &str, what: &str) -> CheckReport {
+        let mut report = CheckReport::new(name, Verdict::Unknown, self.doubt(what));
+        report.exempt_ns = Some(self.slow);
+        report
     }
 }
 

@@ -17,6 +17,7 @@ pub mod not_ready;
 pub mod operator;
 pub mod outages;
 pub mod pauses;
+pub mod plan;
 pub mod responses;
 pub mod roles;
 pub mod shard_leaders;

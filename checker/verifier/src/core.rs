@@ -16,7 +16,7 @@ use super::relaxed::{RelaxedCore, with_repeats};
 use super::search::{CoreOperation, Window, stuck_at};
 use super::sequential;
 use super::specification::{Action, State};
-use super::verifier::{Failure, Verifier, too_large};
+use super::verifier::{Refusal, Verifier, too_large};
 
 /// The reason for refusing a core that proves nothing.
 const POSSIBLE: &str = "some order of the core explains every result";
@@ -61,7 +61,7 @@ impl Verifier<'_> {
         key: ValueId,
         places: &[u32],
         core: &[u32],
-    ) -> Result<u32, Failure> {
+    ) -> Result<u32, Refusal> {
         core.iter().try_for_each(|place| self.name(key, *place))?;
         if let Some(end) = self.end_despite_repeats(places, core)? {
             return Ok(end);
@@ -79,7 +79,7 @@ impl Verifier<'_> {
         key: ValueId,
         places: &[u32],
         core: &[u32],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Refusal> {
         let mut items = Vec::with_capacity(core.len());
         for place in core {
             self.name(key, *place)?;
@@ -90,7 +90,7 @@ impl Verifier<'_> {
             return self.refuse_without(change.place);
         }
         if sequential::has_order(self.initial(), items, &self.budget).map_err(too_large)? {
-            Err(Failure::unproved(POSSIBLE.into()))
+            Err(Refusal::Unproved(POSSIBLE.into()))
         } else {
             Ok(())
         }
@@ -103,7 +103,7 @@ impl Verifier<'_> {
         &mut self,
         places: &[u32],
         core: &[u32],
-    ) -> Result<Option<u32>, Failure> {
+    ) -> Result<Option<u32>, Refusal> {
         if self.custom.is_none() {
             return Ok(None);
         }
@@ -129,9 +129,9 @@ impl Verifier<'_> {
         &mut self,
         places: &[u32],
         items: &[CoreOperation],
-    ) -> Result<u32, Failure> {
+    ) -> Result<u32, Refusal> {
         let end_without_omitted = self.stuck_at(vec![self.initial()], items, &[])?;
-        let Some(end) = end_without_omitted else { return Err(Failure::unproved(POSSIBLE.into())) };
+        let Some(end) = end_without_omitted else { return Err(Refusal::Unproved(POSSIBLE.into())) };
         if self.omitted(places, end)?.is_empty() {
             return Ok(end);
         }
@@ -139,13 +139,13 @@ impl Verifier<'_> {
         // Changes were omitted before the end, so the core must be impossible whatever they did.
         let omitted = self.omitted(places, NEVER)?;
         let Some(relaxed) = RelaxedCore::of(self.model, items, &omitted) else {
-            return Err(Failure::unproved(
+            return Err(Refusal::Unproved(
                 "the omitted adds have both signs, so they may matter".into(),
             ));
         };
         match self.stuck_at(relaxed.initial, &relaxed.items, &relaxed.windows)? {
             Some(end) => Ok(end),
-            None => Err(Failure::unproved(format!("with the omitted operations, {POSSIBLE}"))),
+            None => Err(Refusal::Unproved(format!("with the omitted operations, {POSSIBLE}"))),
         }
     }
 
@@ -154,13 +154,13 @@ impl Verifier<'_> {
         &mut self,
         places: &[u32],
         items: &[CoreOperation],
-    ) -> Result<u32, Failure> {
+    ) -> Result<u32, Refusal> {
         // The end decides which changes count as omitted. Removing their elements from the reads
         // may move the end, so repeat until the core no longer changes.
         let mut searched = items.to_vec();
         let (end, omitted) = loop {
             let Some(end) = self.stuck_at(vec![self.initial()], &searched, &[])? else {
-                return Err(Failure::unproved(POSSIBLE.into()));
+                return Err(Refusal::Unproved(POSSIBLE.into()));
             };
             let omitted = self.omitted(places, end)?;
             let projected = without_omitted_elements(items, &omitted);
@@ -176,8 +176,8 @@ impl Verifier<'_> {
     }
 
     /// Refuses a core because it lacks the operation at `place`.
-    fn refuse_without<T>(&self, place: u32) -> Result<T, Failure> {
-        Err(Failure::unproved(format!(
+    fn refuse_without<T>(&self, place: u32) -> Result<T, Refusal> {
+        Err(Refusal::Unproved(format!(
             "{} may matter and must be in the core",
             self.describe(place)
         )))
@@ -188,16 +188,16 @@ impl Verifier<'_> {
         initial: Vec<State>,
         items: &[CoreOperation],
         windows: &[Window],
-    ) -> Result<Option<u32>, Failure> {
+    ) -> Result<Option<u32>, Refusal> {
         stuck_at(initial, items, windows, &self.budget).map_err(too_large)
     }
 
-    fn items(&mut self, core: &[u32]) -> Result<Vec<CoreOperation>, Failure> {
+    fn items(&mut self, core: &[u32]) -> Result<Vec<CoreOperation>, Refusal> {
         core.iter().filter_map(|place| self.item(*place).transpose()).collect()
     }
 
     /// Reads an operation of the core. Returns nothing if it has no consequence.
-    fn item(&mut self, place: u32) -> Result<Option<CoreOperation>, Failure> {
+    fn item(&mut self, place: u32) -> Result<Option<CoreOperation>, Refusal> {
         let operation = &self.history.operations()[place as usize];
         let certain = matches!(operation.outcome, Outcome::Ok | Outcome::Fail);
         let completed = if certain { operation.completed } else { NEVER };
@@ -206,7 +206,7 @@ impl Verifier<'_> {
     }
 
     /// Returns the changes outside of the core that began before its end.
-    fn omitted(&mut self, places: &[u32], end: u32) -> Result<Vec<OmittedChange>, Failure> {
+    fn omitted(&mut self, places: &[u32], end: u32) -> Result<Vec<OmittedChange>, Refusal> {
         let mut omitted = Vec::new();
         for place in places.iter().copied() {
             let invoked = self.history.operations()[place as usize].invoked;

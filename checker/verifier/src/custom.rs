@@ -83,7 +83,7 @@ impl CustomCall {
 
     fn step(&self, state: &Value) -> Result<Vec<Value>, String> {
         let Self { context, f, argument, result, is_forbidden } = self;
-        let call = Call { f, argument, result: result.as_ref(), is_refused: *is_forbidden };
+        let call = Call::new(f, argument, result.as_ref()).refused(*is_forbidden);
         let next = context.approximation.step(&*context.object.specification, state, &call)?;
         if !*is_forbidden {
             return Ok(next);

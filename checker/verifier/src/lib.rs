@@ -38,7 +38,7 @@ pub use self::core::Cores;
 use self::custom::CustomCalls;
 use self::limits::Budget;
 pub use self::limits::{Limit, VerifyLimits};
-pub use self::verifier::{Failure, Refusal, keys};
+pub use self::verifier::{Refusal, keys};
 use self::verifier::{Verifier, refuse, too_large};
 
 /// The claim of a certificate about a history.
@@ -55,6 +55,7 @@ pub struct Claim<'a> {
 
 /// The numbers of objects in an accepted certificate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Accepted {
     /// Objects with a valid linearization.
     pub valid: usize,
@@ -82,7 +83,6 @@ pub fn verify(
     proofs: &[ObjectProof],
 ) -> Result<Accepted, Refusal> {
     verify_within(history, claim, None, proofs, VerifyLimits::of(history))
-        .map_err(|failure| failure.refusal)
 }
 
 /// Like [`verify`], for custom objects.
@@ -94,7 +94,6 @@ pub fn verify_described(
 ) -> Result<Accepted, Refusal> {
     let claim = Claim { model: Model::Described, consistency: object.consistency.name(), verdict };
     verify_within(history, claim, Some(object), proofs, VerifyLimits::of(history))
-        .map_err(|failure| failure.refusal)
 }
 
 /// Like [`verify`], with other limits, and with the file that describes the objects if one does.
@@ -104,12 +103,12 @@ pub fn verify_within(
     object: Option<&Arc<CustomObject>>,
     proofs: &[ObjectProof],
     limits: VerifyLimits,
-) -> Result<Accepted, Failure> {
+) -> Result<Accepted, Refusal> {
     let budget = Budget::new(limits);
     let custom = object.map(|object| CustomCalls::new(history, object, budget));
     let verifier = Verifier::new(history, claim.model, claim.consistency);
     let accepted = verify_each(Verifier { custom, budget, ..verifier }, proofs)?;
-    Ok(conclude(history, claim.verdict, accepted)?)
+    conclude(history, claim.verdict, accepted)
 }
 
 /// Decides whether accepted proofs prove a verdict.
@@ -152,24 +151,23 @@ pub fn verify_all(
     proofs: &[ObjectProof],
 ) -> Result<Accepted, Refusal> {
     verify_each(Verifier::new(history, model, consistency), proofs)
-        .map_err(|failure| failure.refusal)
 }
 
 /// Verifies every proof, and counts the objects by what was proved about them.
-fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Failure> {
+fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Refusal> {
     let history = verifier.history;
     if verifier.model == Model::Described && verifier.custom.is_none() {
-        return Err(Failure::unproved("it lacks the object file".into()));
+        return Err(Refusal::Unproved("it lacks the object file".into()));
     }
     let mut violated: HashMap<ValueId, bool, FxBuildHasher> = HashMap::default();
     for ObjectProof { key, proof } in proofs {
         let name = key_name(history.values(), *key, "the history");
-        verifier.object(*key, proof).map_err(|failure| failure.of_object(&name))?;
+        verifier.object(*key, proof).map_err(|refusal| refusal.of_object(&name))?;
         let is_violated = !matches!(proof, Proof::Order(_));
         // An object may have several proofs only if all of them prove violations.
         let earlier = violated.insert(*key, is_violated);
         if earlier.is_some_and(|was_violated| !(was_violated && is_violated)) {
-            return Err(Failure::unproved(format!(
+            return Err(Refusal::Unproved(format!(
                 "{name} has an order and other proofs beside it"
             )));
         }
@@ -183,9 +181,9 @@ fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Acc
 
 impl Verifier<'_> {
     /// Checks the proof of one object.
-    fn object(&mut self, key: ValueId, proof: &Proof) -> Result<(), Failure> {
+    fn object(&mut self, key: ValueId, proof: &Proof) -> Result<(), Refusal> {
         let Some(places) = self.places.get(&key).cloned() else {
-            return Err(Failure::unproved("the history has no operation on it".into()));
+            return Err(Refusal::Unproved("the history has no operation on it".into()));
         };
         // An earlier proof of the same object may have named some of them.
         places.iter().for_each(|place| self.named[*place as usize] = false);
@@ -198,14 +196,13 @@ impl Verifier<'_> {
         match self.custom.as_ref().and_then(CustomCalls::trouble) {
             // An order that works is right, even if some next states were missing.
             Some(trouble) if !(is_order && verified.is_ok()) => {
-                let refusal = Refusal::Undecided(trouble.reason.clone());
-                Err(Failure { refusal, limit: trouble.limit })
+                Err(Refusal::undecided(trouble.limit, trouble.reason.clone()))
             }
             _ => verified,
         }
     }
 
-    fn proof(&mut self, key: ValueId, places: &[u32], proof: &Proof) -> Result<(), Failure> {
+    fn proof(&mut self, key: ValueId, places: &[u32], proof: &Proof) -> Result<(), Refusal> {
         match (self.model.family(), proof) {
             (Family::Object, Proof::Order(order)) => Ok(self.order(key, places, order)?),
             (Family::Object, Proof::Core(core)) if self.is_sequential() => {
@@ -213,7 +210,7 @@ impl Verifier<'_> {
             }
             (Family::Object, Proof::Core(core)) => self.core(key, places, core).map(drop),
             (Family::Object | Family::Property, _) => {
-                Err(Failure::unproved(format!("a {} has no proofs of this kind", self.model)))
+                Err(Refusal::Unproved(format!("a {} has no proofs of this kind", self.model)))
             }
             (Family::Transactions, proof) => Ok(self.transactions(places, proof)?),
         }

@@ -24,6 +24,7 @@ impl VerifyLimits {
 
 /// One of the [`VerifyLimits`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Limit {
     /// [`VerifyLimits::time`].
     Time,

@@ -17,6 +17,7 @@ const STEPS_MAX: u64 = 10_000_000;
 
 /// Why a certificate was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Refusal {
     /// The proof does not prove the claim.
     #[error("{0}")]
@@ -25,42 +26,32 @@ pub enum Refusal {
     /// history lacks its end.
     #[error("{0}")]
     Undecided(String),
+    /// The verifier could not decide within one of its limits, which the caller can raise.
+    #[error("{1}")]
+    AtLimit(Limit, String),
 }
 
-/// A refusal with the limit that caused it. [`Refusal`] is a released type and cannot grow.
-#[derive(Clone, Debug)]
-pub struct Failure {
-    /// What the released functions return.
-    pub refusal: Refusal,
-    /// The limit that ended the verification, if one did.
-    pub limit: Option<Limit>,
-}
-
-impl Failure {
-    pub(super) fn unproved(reason: String) -> Self {
-        Refusal::Unproved(reason).into()
+impl Refusal {
+    pub(super) fn undecided(limit: Option<Limit>, reason: String) -> Self {
+        match limit {
+            Some(limit) => Self::AtLimit(limit, reason),
+            None => Self::Undecided(reason),
+        }
     }
 
-    /// Names the object whose proof has failed.
-    pub(super) fn of_object(self, name: &str) -> Self {
-        let refusal = match self.refusal {
-            Refusal::Unproved(reason) => Refusal::Unproved(format!("{name}: {reason}")),
-            Refusal::Undecided(reason) => Refusal::Undecided(format!("{name}: {reason}")),
-        };
-        Self { refusal, limit: self.limit }
-    }
-}
-
-impl From<Refusal> for Failure {
-    fn from(refusal: Refusal) -> Self {
-        Self { refusal, limit: None }
+    /// Names the object whose proof was refused.
+    pub(super) fn of_object(mut self, name: &str) -> Self {
+        let (Self::Unproved(reason) | Self::Undecided(reason) | Self::AtLimit(_, reason)) =
+            &mut self;
+        *reason = format!("{name}: {reason}");
+        self
     }
 }
 
 /// Gives up a proof that reached a limit.
-pub(super) fn too_large(gave_up: GaveUp) -> Failure {
+pub(super) fn too_large(gave_up: GaveUp) -> Refusal {
     let reason = format!("the proof is too large to verify: {}", gave_up.reason);
-    Failure { refusal: Refusal::Undecided(reason), limit: gave_up.limit }
+    Refusal::undecided(gave_up.limit, reason)
 }
 
 /// Refuses a proof that does not prove its claim.

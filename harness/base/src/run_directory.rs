@@ -10,11 +10,10 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use anyhow::{Context, bail};
-use checker_timeline::demands::{Demands, Skipped};
+use checker_timeline::plan::{RunPlan, read_run_json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::bounded_file::{RECORDED_MIB_MAX, read_text};
 use crate::lock::Lock;
 use crate::output_file;
 
@@ -40,8 +39,6 @@ pub struct RunInfo {
     pub started: String,
     /// The host: `os`, `cpus`.
     pub host: BTreeMap<String, Value>,
-    /// The nodes.
-    pub nodes: Vec<String>,
     /// The binary under test: `path`, `sha256`.
     pub node_binary: BTreeMap<String, String>,
     /// The `path` and `sha256` for each node that has a binary of its own.
@@ -59,18 +56,12 @@ pub struct RunInfo {
     pub directory: Option<PathBuf>,
     /// The planted bug, if any.
     pub planted: Option<String>,
-    /// The plan for the checker.
-    #[serde(rename = "judge")]
-    pub check_plan: Value,
-    /// What the workload asks of the checks beyond that plan. Older runs do not have it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub demands: Option<Demands>,
+    /// How to check it.
+    #[serde(flatten)]
+    pub plan: RunPlan,
     /// The checks of nodes that could not reach a verdict, because the nodes report too little.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blind_checks: Vec<String>,
-    /// The checks that the workload leaves out. Their results are shown, and do not count.
-    #[serde(default, skip_serializing_if = "Skipped::is_empty")]
-    pub skipped: Skipped,
     /// The situations that the run reached (`checker::coverage`). Empty until it is checked.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub coverage: BTreeSet<String>,
@@ -79,26 +70,11 @@ pub struct RunInfo {
 impl RunInfo {
     /// Reads the `run.json` of a run directory, which anybody may have written.
     pub fn read(directory: &Path) -> anyhow::Result<Self> {
-        let path = directory.join("run.json");
-        let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
-        let info = text.and_then(|text| Ok(serde_json::from_str(&text)?));
-        info.with_context(|| format!("{}", path.display()))
+        let info = read_run_json(directory).map_err(anyhow::Error::msg);
+        info.with_context(|| format!("{}", directory.join("run.json").display()))
     }
 
-    /// Whether each rule of the workload had to take effect. Commit aaf388e did not ask for that.
-    pub fn checks_rules(&self) -> bool {
-        !self.check_plan["expect"]["faults"].is_null()
-    }
-
-    /// Whether the nodes were simulated. Only then the run had no program.
-    pub fn is_simulated(&self) -> bool {
-        self.node_binary.is_empty() && self.directory.is_none()
-    }
-}
-
-impl RunInfo {
     /// Returns the description of a run of this workload, for the tests of all crates.
-    #[doc(hidden)]
     pub fn sample(workload: &str) -> Self {
         Self {
             format: 1,
@@ -110,17 +86,14 @@ impl RunInfo {
             command: format!("faultline run workloads/{workload}.yaml --seed 7"),
             started: "2026-11-24T10:15:00Z".into(),
             host: BTreeMap::from([("cpus".to_string(), serde_json::json!(2))]),
-            nodes: vec!["n1".into(), "n2".into()],
             node_binary: BTreeMap::from([("sha256".to_string(), "ab".repeat(32))]),
             node_binaries: BTreeMap::new(),
             next_binary: None,
             images: BTreeMap::new(),
             directory: None,
             planted: None,
-            check_plan: serde_json::json!({}),
-            demands: None,
+            plan: RunPlan { nodes: vec!["n1".into(), "n2".into()], ..RunPlan::default() },
             blind_checks: vec![],
-            skipped: Skipped::default(),
             coverage: BTreeSet::new(),
         }
     }

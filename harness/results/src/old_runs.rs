@@ -8,7 +8,6 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
 use checker::history::{Compression, Compressor};
-use checker::sort::SharedSort;
 use checker::verdict::Verdict;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::lock::Lock;
@@ -65,7 +64,7 @@ pub fn list(directory: &Path) -> anyhow::Result<Vec<OldRun>> {
     let entries = std::fs::read_dir(directory)
         .with_context(|| format!("cannot read {}", directory.display()))?;
     let mut runs: Vec<_> = entries.flatten().filter_map(|entry| old_run(&entry)).collect();
-    runs.shared_sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
+    runs.sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
     Ok(runs)
 }
 
@@ -233,7 +232,7 @@ mod tests {
         let trace =
             r#"{"node":"n1","incarnation":1,"seq":0,"time":0,"term":1,"event":"became_candidate"}"#;
         std::fs::write(run.trace("n1", 1), format!("{trace}\n")).unwrap();
-        let traces = || checker::trace::read_dir(&run.traces()).unwrap();
+        let traces = || checker::trace::read_dir(&run.traces(), &Default::default()).unwrap();
         let plain = traces();
         assert_eq!(plain.len(), 1);
         compress(run.path()).unwrap();

@@ -8,12 +8,14 @@ use std::iter::repeat;
 
 use checker::models::Model;
 use checker::mutation::{self, Anomaly, Mutation};
-use checker::properties::{
-    convergence, disk_repairs, durable_copies, evidence, faults_effective, final_reads,
-    follower_reads, host, invariants, messages_per_operation, node_logs, nodes_alive, operations,
-    progress, recovery, run_complete, skipped_checks, split_votes, wire_leaders,
-};
 use checker::report::WarningKind;
+use checker::run_checks::consensus::{disk_repairs, follower_reads, split_votes, wire_leaders};
+use checker::run_checks::{
+    convergence, durable_copies, evidence, faults_effective, final_reads, invariants,
+    messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
+    skipped_checks,
+};
+use checker::timeline::host;
 use checker::verdict::ExitCode;
 use faultline_spec::shipped::BUILT_IN;
 use faultline_spec::workload::{Check, ObjectKind, Workload, fault_schema};

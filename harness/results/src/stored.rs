@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::Context;
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 
 /// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.
-pub fn read_verdict(directory: &Path) -> anyhow::Result<Option<RunVerdict>> {
+pub fn read_verdict(directory: &Path) -> anyhow::Result<Option<Judgement>> {
     let path = directory.join("verdict.json");
     if !path.exists() {
         return Ok(None);

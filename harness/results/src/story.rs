@@ -1,9 +1,8 @@
 //! What happened in a run, as every report presents it: its incidents, and its violations by kind.
 
-use checker::analysis::{Class, RunVerdict};
-use checker::properties::incidents::Incident;
+use checker::analysis::{Class, Judgement};
 use checker::report::{STALE_READ, Violation, ViolationGroup};
-use checker::sort::SharedSort;
+use checker::run_checks::incidents::Incident;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::console::counted;
 
@@ -36,11 +35,11 @@ pub(crate) struct IncidentRow<'a> {
     /// Whether that is a loss which a read showed only after further incidents.
     may_be_later: bool,
     faults: Vec<&'a FaultReport>,
-    verdict: &'a RunVerdict,
+    verdict: &'a Judgement,
 }
 
 impl<'a> Story<'a> {
-    pub(crate) fn of(verdict: &'a RunVerdict, nodes: &[String]) -> Self {
+    pub(crate) fn of(verdict: &'a Judgement, nodes: &[String]) -> Self {
         let mut entries = Vec::new();
         for check in verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             let mut groups = checker::analysis::violation_groups(check, nodes);
@@ -65,7 +64,7 @@ impl<'a> Story<'a> {
                 group,
             }));
         }
-        entries.shared_sort_by_key(|entry| entry.group.from.unwrap_or(u64::MAX));
+        entries.sort_by_key(|entry| entry.group.from.unwrap_or(u64::MAX));
         let first = entries.first().and_then(|entry| Some(entry.incident?.0));
         let loss_shown = entries.first().filter(|it| it.group.is_loss).and_then(|it| it.proof.time);
         let by_id =

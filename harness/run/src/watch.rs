@@ -13,8 +13,10 @@ use std::time::{Duration, Instant};
 use checker::history::{Event, History, Process};
 use checker::nemesis::Note;
 use checker::online::{Checker, Followed};
-use checker::properties::{invariants, told_leaders};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::run_checks::consensus::told_leaders;
+use checker::run_checks::invariants;
+use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::recorder::Feed;
 use faultline_base::sanitize;
@@ -99,7 +101,7 @@ impl Reports {
             return None;
         }
         let history = History::pair(self.lines.clone()).ok()?;
-        let of_invariants = invariants::check(&history).map(CheckReport::from);
+        let of_invariants = invariants::check(&history);
         let mut reports = of_invariants.into_iter().chain([told_leaders::check(&history)]);
         reports.find(|report| report.verdict == Verdict::Invalid)
     }
@@ -168,7 +170,7 @@ fn first_violation(
 
 #[cfg(test)]
 mod tests {
-    use checker::analysis::AnalysisOptions;
+    use checker::analysis::Settings;
     use checker::history::EventType;
     use checker::models::Model;
 
@@ -194,7 +196,7 @@ mod tests {
     fn two_leaders_of_one_term_are_signalled_without_stopping_the_run() {
         for (terms, is_violated) in [([1, 2], false), ([1, 1], true)] {
             let signal = CancellationToken::new();
-            let checker = Checker::new(&[Model::Register], &AnalysisOptions::default());
+            let checker = Checker::new(&[Model::Register], &Settings::default());
             let (watch, mut feed) = Watch::start(checker, Reaction::Signal(signal.clone()));
             for (index, term) in (0..).zip(terms) {
                 feed.push(Event {
@@ -214,7 +216,7 @@ mod tests {
     fn violation_stops_the_run_and_full_queue_ends_the_feed() {
         let stop = CancellationToken::new();
         let (watch, mut feed) = Watch::start(
-            Checker::new(&[Model::Register], &AnalysisOptions::default()),
+            Checker::new(&[Model::Register], &Settings::default()),
             Reaction::Stop(stop.clone()),
         );
         feed.push(event(0, EventType::Invoke, 0));

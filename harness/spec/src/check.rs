@@ -2,7 +2,7 @@
 
 use checker::linearizability;
 use checker::models::{Family, Model};
-use checker::properties::{self, raft};
+use checker::run_checks::consensus::raft;
 use checker::transactions::Consistency;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -35,33 +35,33 @@ checks! {
     /// Transactions are strictly serializable: they have a serial order that respects real time.
     StrictSerializable: Consistency::StrictSerializable.name(), Family(Family::Transactions);
     /// No element of a set is lost, stale or read twice.
-    SetFull: properties::set_full::NAME, Models(&[Model::SetFull]);
+    SetFull: checker::history_checks::set_full::NAME, Models(&[Model::SetFull]);
     /// Every element that was enqueued is dequeued.
-    TotalQueue: properties::total_queue::NAME, Models(&[Model::Queue]);
+    TotalQueue: checker::history_checks::total_queue::NAME, Models(&[Model::Queue]);
     /// Every message of a broker is delivered, and redelivered until it is acknowledged.
-    Delivery: properties::delivery::NAME, Models(&[Model::Delivery]);
+    Delivery: checker::history_checks::delivery::NAME, Models(&[Model::Delivery]);
     /// Each read of a counter lies between the sum of the acknowledged additions and the sum of all
     /// that may have taken effect.
-    CounterBounds: properties::counter_bounds::NAME, Models(&[Model::Counter]);
+    CounterBounds: checker::history_checks::counter_bounds::NAME, Models(&[Model::Counter]);
     /// In the end, every node returns the sum of a counter.
-    EventualCounter: properties::eventual_counter::NAME, Models(&[Model::EventualCounter]);
+    EventualCounter: checker::history_checks::eventual_counter::NAME, Models(&[Model::EventualCounter]);
     /// The total of all accounts never changes.
-    Bank: properties::bank::NAME, Models(&[Model::Bank]);
+    Bank: checker::history_checks::bank::NAME, Models(&[Model::Bank]);
     /// No identifier is generated twice.
-    UniqueIds: properties::unique_ids::NAME, Models(&[Model::UniqueIds]);
+    UniqueIds: checker::history_checks::unique_ids::NAME, Models(&[Model::UniqueIds]);
     /// Each response equals the request.
-    Echo: properties::echo::NAME, Models(&[Model::Echo]);
+    Echo: checker::history_checks::echo::NAME, Models(&[Model::Echo]);
     /// Consumers get every entry of a log once, in the order of offsets.
-    Stream: properties::stream::NAME, Models(&[Model::Stream]);
+    Stream: checker::history_checks::stream::NAME, Models(&[Model::Stream]);
     /// An identifier is greater than all that were returned before it was requested.
-    MonotonicIds: properties::monotonic_ids::NAME, Models(&[Model::UniqueIds]);
+    MonotonicIds: checker::history_checks::monotonic_ids::NAME, Models(&[Model::UniqueIds]);
     /// At most one client holds a lease at a time, and fencing tokens increase.
-    Lease: properties::lease::NAME, Models(&[Model::Lease]);
+    Lease: checker::history_checks::lease::NAME, Models(&[Model::Lease]);
     /// Reads of a register may be stale, within the bound set by `expect.staleness`.
-    BoundedStaleness: properties::bounded_staleness::NAME,
+    BoundedStaleness: checker::history_checks::bounded_staleness::NAME,
         Models(&[Model::Register, Model::CasRegister]);
     /// No command of the suite fails, no SDK assertion is violated, and the suite does real work.
-    Commands: properties::commands::NAME, Models(&[Model::Availability]);
+    Commands: checker::run_checks::commands::NAME, Models(&[Model::Availability]);
     /// Each term has at most one leader.
     ElectionSafety: raft::election_safety::NAME, Terms;
     /// A majority of the voters has voted for each leader.
@@ -94,9 +94,9 @@ checks! {
     /// A node uses the latest membership configuration in its log.
     MembersInForce: raft::members_in_force::NAME, RareTraces;
     /// Nodes that have applied the same log have the same state.
-    StateDigests: properties::state_digests::NAME, Digests;
+    StateDigests: checker::run_checks::state_digests::NAME, Digests;
     /// The maximum time without a success. Every run is measured; `expect` sets the limits.
-    Availability: properties::availability::NAME, Run;
+    Availability: checker::run_checks::availability::NAME, Run;
 }
 
 /// What a check reads. The checks of nodes are on by default; those of objects if the kind lists

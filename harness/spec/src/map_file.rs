@@ -28,7 +28,7 @@ pub fn draft(history: &Path, settings: &Settings) -> Result<String, String> {
     let draft = Draft::of(history, &settings.input_limits, &checker::analysis::is_model_field);
     let mut draft = draft.map_err(|error| error.to_string())?;
     let verdict = |settings: &Settings| {
-        objects::analyze(history, settings).ok().map(|it| it.judged.judgement.verdict)
+        objects::analyze(history, settings).ok().map(|it| it.judgement.verdict)
     };
     // A pipe cannot be read again.
     if history.is_file()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::report::{check_of, is_outage, without_signature};
 use checker::verdict::ExitCode;
 use clap::Args;
@@ -117,7 +117,7 @@ struct Request<'a> {
 struct Evidence {
     directory: PathBuf,
     info: RunInfo,
-    run_verdict: RunVerdict,
+    run_verdict: Judgement,
     case: Case,
     /// How often the violation reproduced. None if that was not tried.
     rate: Option<Rate>,

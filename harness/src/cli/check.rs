@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::analysis::{AnalysisOptions, Judged, Limits, RunVerdict, Settings};
+use checker::analysis::{Analysis, Judgement, Limits, Settings};
 use checker::history::mapping::{self, DRAFT_HINT};
 use checker::input::located;
 use checker::models::Family;
@@ -72,14 +72,14 @@ pub(super) struct LimitArguments {
 
 impl Default for LimitArguments {
     fn default() -> Self {
-        let Limits { time, memory_bytes } = Limits::default();
+        let Limits { time, memory_bytes, .. } = Limits::default();
         Self { time_limit: time, memory_limit: memory_bytes }
     }
 }
 
 impl LimitArguments {
     pub(super) fn limits(&self) -> Limits {
-        Limits { time: self.time_limit, memory_bytes: self.memory_limit }
+        Limits::default().with_time(self.time_limit).with_memory_bytes(self.memory_limit)
     }
 }
 
@@ -127,16 +127,13 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
 
     let shows_details = arguments.output.has_details() || arguments.report.is_some();
     let mut settings = arguments.checking.settings().map_err(usage_in_lines)?;
-    settings.base = AnalysisOptions {
-        limits: arguments.limits.limits(),
-        input_limits: arguments.input_limits.limits(),
-        certify: arguments.certificate.is_some(),
-        measure_power: !arguments.no_notices && shows_details,
-        ..settings.base
-    };
+    settings.limits = arguments.limits.limits();
+    settings.input_limits = arguments.input_limits.limits();
+    settings.certify = arguments.certificate.is_some();
+    settings.measure_power = !arguments.no_notices && shows_details;
 
     if arguments.draft_map {
-        settings.base.measure_power = false;
+        settings.measure_power = false;
         out!("{}", map_file::draft(&arguments.path, &settings).map_err(usage)?.trim_end());
         return Ok(ExitCode::Valid);
     }
@@ -160,28 +157,27 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .output
             .announce(&format!("one line of each shape was read as follows\n  {lines}"));
     }
-    let checked = &analysis.judged;
-    if checked.judgement.operations.is_empty() {
+    if analysis.judgement.operations.is_empty() {
         let path = arguments.path.display();
         err!("faultline: there is no operation in {path}, so the verdict is unknown");
     } else if arguments.checking.model.is_none() && !arguments.path.is_dir() {
-        let model = checked.model;
+        let model = analysis.model;
         arguments
             .output
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
 
-    let mut verdict = analysis.run_verdict().clone();
+    let mut verdict = analysis.judgement.clone();
     if arguments.warnings.deny_warnings {
         report::deny_warnings(&mut verdict);
     }
     show(arguments, &verdict);
     arguments.checking.advise(&analysis);
-    if checked.model.family() != Family::Transactions && arguments.drawings.is_some() {
-        let model = checked.model;
+    if analysis.model.family() != Family::Transactions && arguments.drawings.is_some() {
+        let model = analysis.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_requested_files(arguments, &settings, checked, &verdict)
+    write_requested_files(arguments, &settings, &analysis, &verdict)
 }
 
 /// Offers a draft for a file in no native format.
@@ -197,8 +193,8 @@ fn with_hint(arguments: &CheckArguments, error: String) -> String {
 fn write_requested_files(
     arguments: &CheckArguments,
     settings: &Settings,
-    checked: &Judged,
-    verdict: &RunVerdict,
+    checked: &Analysis,
+    verdict: &Judgement,
 ) -> Exit {
     if let Some(file) = &arguments.report {
         report::write_page(&arguments.path, verdict, &settings.read_options(), file)
@@ -234,7 +230,7 @@ fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
     Ok(())
 }
 
-fn show(arguments: &CheckArguments, run_verdict: &RunVerdict) {
+fn show(arguments: &CheckArguments, run_verdict: &Judgement) {
     if arguments.output.json(run_verdict) {
         return;
     }

@@ -23,7 +23,7 @@ pub(super) fn read(
     binaries: Option<&BinaryArguments>,
 ) -> Result<Failure, String> {
     let StoredRun { info, workload, .. } = stored_run;
-    let is_simulated = info.is_simulated();
+    let is_simulated = info.plan.simulated;
     if !is_simulated
         && workload.system.is_reference()
         && let Some(binaries) = binaries

@@ -7,11 +7,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use checker::analysis::{self, CheckPlan, RunVerdict, Settings};
+use checker::analysis::{self, Judgement, Settings};
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
 use checker::online::Checker;
-use checker::verdict::{CheckReport, OutcomeCounts, Verdict};
+use checker::report::CheckReport;
+use checker::timeline::plan::{RunPlan, read_run_json};
+use checker::verdict::{OutcomeCounts, Verdict};
 use faultline_base::console::err;
 use faultline_spec::objects;
 use indicatif::{ProgressBar, ProgressDrawTarget};
@@ -26,7 +28,7 @@ const READ_BYTES: usize = 1 << 20;
 /// The result of following a history.
 pub(super) enum FollowOutcome {
     /// The first violation was found. The verdict contains nothing else.
-    Violation(Box<RunVerdict>),
+    Violation(Box<Judgement>),
     /// The history is complete, or the user pressed Ctrl-C. Now all of it must be checked.
     CheckAll,
 }
@@ -74,10 +76,10 @@ fn is_refuted(path: &Path, settings: &Settings) -> bool {
     }
 
     let mut settings = settings.clone();
-    settings.base.measure_power = false;
-    settings.base.certify = false;
+    settings.measure_power = false;
+    settings.certify = false;
     match analysis::analyze(path, &settings) {
-        Ok(analysis) => analysis.judged.judgement.checks[0].verdict == Verdict::Valid,
+        Ok(analysis) => analysis.judgement.checks[0].verdict == Verdict::Valid,
         Err(error) => matches!(error, analysis::Error::Operation { .. }),
     }
 }
@@ -101,17 +103,14 @@ struct Follower {
 impl Follower {
     fn open(path: &Path, options: &Settings) -> anyhow::Result<Self> {
         let (checker, history) = if path.is_dir() {
-            let plan = CheckPlan::read(path)?;
+            let plan: RunPlan = read_run_json(path).map_err(|reason| {
+                anyhow::anyhow!("{}: {reason}", path.join("run.json").display())
+            })?;
             let options = objects::with_object(path, options)?;
-            let checker = Checker::with_demands(
-                &plan,
-                &analysis::read_demands(path)?,
-                &path.join("trace"),
-                &options,
-            );
+            let checker = Checker::of_run(&plan, &path.join("trace"), &options);
             (checker.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
         } else {
-            (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf())
+            (Checker::new(options.model.as_slice(), options), path.to_path_buf())
         };
         Ok(Self {
             is_checking: true,
@@ -192,7 +191,8 @@ impl Follower {
         self.bar.finish_and_clear();
         check.detail = format!("followed up to line {}: {}", self.lines.count, check.detail);
         let operations = self.counts.clone();
-        let verdict = RunVerdict { operations, ..RunVerdict::of_checks(vec![check.into()]) };
+        let mut verdict = Judgement::of_checks(vec![check]);
+        verdict.operations = operations;
         FollowOutcome::Violation(Box::new(verdict))
     }
 }
@@ -282,7 +282,7 @@ impl Lines {
 mod tests {
     use std::io::Write;
 
-    use checker::analysis::AnalysisOptions;
+    use checker::analysis::Settings;
     use checker::input::InputLimits;
 
     use super::*;
@@ -374,9 +374,11 @@ mod tests {
         write(&file, &format!("{}\n{{\"index\":1\n", LINES[0]));
         let error = follower.catch_up().err().unwrap().to_string();
         assert!(error.contains("line 2: not a history event"), "{error}");
-        let limits = InputLimits { line_bytes: 100, ..InputLimits::default() };
-        let options = AnalysisOptions { input_limits: limits, ..AnalysisOptions::default() };
-        let mut limited = Follower::open(file.path(), &options.into()).unwrap();
+        let mut limits = InputLimits::default();
+        limits.line_bytes = 100;
+        let mut options = Settings::default();
+        options.input_limits = limits;
+        let mut limited = Follower::open(file.path(), &options).unwrap();
         write(&file, &"x".repeat(200));
         let error = limited.catch_up().err().unwrap().to_string();
         assert!(error.contains("line 2: not a history event"), "{error}");

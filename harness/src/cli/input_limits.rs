@@ -20,14 +20,12 @@ pub(super) struct InputLimitArguments {
 
 impl InputLimitArguments {
     pub(super) fn limits(&self) -> InputLimits {
-        let default = InputLimits::default();
-        InputLimits {
-            bytes: self.max_bytes.unwrap_or(default.bytes),
-            bytes_in_memory: self.max_bytes.unwrap_or(default.bytes_in_memory),
-            line_bytes: self.max_line,
-            expansion: self.max_expansion,
-            ..default
-        }
+        let mut limits = InputLimits::default();
+        limits.bytes = self.max_bytes.unwrap_or(limits.bytes);
+        limits.bytes_in_memory = self.max_bytes.unwrap_or(limits.bytes_in_memory);
+        limits.line_bytes = self.max_line;
+        limits.expansion = self.max_expansion;
+        limits
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use checker::analysis::{AnalysisOptions, RunVerdict};
+use checker::analysis::{Judgement, Settings};
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::{counted, err, out};
@@ -92,9 +92,9 @@ impl LogsArguments {
         let info = RunInfo::read(run)?;
         for node in &self.node {
             ensure!(
-                info.nodes.contains(node),
+                info.plan.nodes.contains(node),
                 "the run has no node `{node}`, only {}",
-                info.nodes.join(", ")
+                info.plan.nodes.join(", ")
             );
         }
         MergedLog::read(run, &info, self.verdict()?)
@@ -102,17 +102,17 @@ impl LogsArguments {
 
     /// Returns the stored verdict, unless checking again shows the first violation better. Versions
     /// without incidents proved the last stale read, and a killed run was never checked.
-    fn verdict(&self) -> anyhow::Result<Option<RunVerdict>> {
+    fn verdict(&self) -> anyhow::Result<Option<Judgement>> {
         let stored = read_verdict(&self.run)?;
         let is_outdated = match stored.as_ref().filter(|it| it.verdict == Verdict::Invalid) {
             Some(failed) => failed.incidents.is_empty() && !failed.faults.is_empty(),
             None => matches!(self.around, Some(Moment::Violation)),
         };
         if is_outdated
-            && let Ok(analysis) = objects::analyze(&self.run, &AnalysisOptions::default().into())
-            && analysis.run_verdict().verdict == Verdict::Invalid
+            && let Ok(analysis) = objects::analyze(&self.run, &Settings::default())
+            && analysis.judgement.verdict == Verdict::Invalid
         {
-            return Ok(Some(analysis.run_verdict().clone()));
+            return Ok(Some(analysis.judgement));
         }
         Ok(stored)
     }

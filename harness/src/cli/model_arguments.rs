@@ -4,9 +4,9 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use checker::analysis::{Analysis, AnalysisOptions, Settings};
+use checker::Options;
+use checker::analysis::{Analysis, Settings};
 use checker::models::{Family, Model};
-use checker::properties::CheckOptions;
 use checker::transactions::Consistency;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, Command};
@@ -27,7 +27,7 @@ pub(super) struct ModelArguments {
     pub(super) consistency: Consistency,
     /// Options of the check (docs/checks.md): '{"negative_balances":true}'
     #[arg(long, value_name = "JSON", default_value = "{}")]
-    options: CheckOptions,
+    options: Options,
     /// Initial value of every key, or only of KEY (docs/histories.md); repeatable [default: empty]
     #[arg(long, value_name = "[KEY=]VALUE")]
     initial: Vec<String>,
@@ -52,9 +52,9 @@ impl ModelArguments {
                 (Some(Model::Described), Some(Arc::new(file).for_checker()))
             }
         };
-        let consistency = self.consistency;
-        settings.base =
-            AnalysisOptions { model, object, consistency, ..AnalysisOptions::default() };
+        settings.model = model;
+        settings.object = object;
+        settings.consistency = self.consistency;
         Ok(settings)
     }
 
@@ -62,7 +62,6 @@ impl ModelArguments {
     pub(super) fn are_given(&self) -> bool {
         self.model.is_some()
             || !self.options.is_default()
-            || self.options.names().contains("compacted")
             || !self.initial.is_empty()
             || self.fields.are_given()
     }
@@ -81,8 +80,8 @@ impl ModelArguments {
     }
 
     /// Says which of these arguments had no effect, or are missing.
-    pub(super) fn advise(&self, Analysis { judged: checked, warnings, .. }: &Analysis) {
-        for warning in warnings {
+    pub(super) fn advise(&self, checked: &Analysis) {
+        for warning in &checked.warnings {
             err!("faultline: warning: {warning}");
         }
         if !checked.initial.is_empty() {

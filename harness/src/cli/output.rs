@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::ops::Deref;
 use std::path::Path;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::report::Warning;
 use checker::verdict::ExitCode;
 use clap::Args;
@@ -104,7 +104,7 @@ impl ReportOutput {
         self,
         info: Option<&RunInfo>,
         directory: Option<&Path>,
-        verdict: &RunVerdict,
+        verdict: &Judgement,
     ) {
         let stdout = std::io::stdout();
         let defaults_to_short = !self.full && stdout.is_terminal();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::{History, Stage};
 use checker::nemesis::FaultLine;
 use checker::verdict::{ExitCode, Verdict};
@@ -68,7 +68,7 @@ fn read(arguments: &ReplayArguments) -> Result<(StoredRun, Programs), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
     let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
     let StoredRun { info, workload, .. } = &stored_run;
-    if info.is_simulated() {
+    if info.plan.simulated {
         let is_older = info.generator.is_none();
         let setting = if is_older { " --set clients.generator=1" } else { "" };
         return Err(format!(
@@ -167,14 +167,13 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         simulated: false,
         schedule,
         prepared: None,
-        rules_must_take_effect: stored_run.info.checks_rules(),
         mutant: None,
     }
 }
 
 /// Whether two verdicts agree. Violations agree if they have a check in common.
-fn is_reproduced(then: &RunVerdict, now: &RunVerdict) -> bool {
-    let violated = |run_verdict: &RunVerdict| -> BTreeSet<String> {
+fn is_reproduced(then: &Judgement, now: &Judgement) -> bool {
+    let violated = |run_verdict: &Judgement| -> BTreeSet<String> {
         let invalid = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         invalid.map(|check| check.name.clone()).collect()
     };
@@ -185,7 +184,7 @@ fn is_reproduced(then: &RunVerdict, now: &RunVerdict) -> bool {
 }
 
 /// Formats a verdict as `a violation (linearizable)`.
-fn describe_verdict(run_verdict: &RunVerdict) -> String {
+fn describe_verdict(run_verdict: &Judgement) -> String {
     let name = match run_verdict.verdict {
         Verdict::Valid => "valid",
         Verdict::Unknown => "an unknown verdict",
@@ -215,13 +214,13 @@ fn print_unmatched(dir: &Path) {
 
 #[cfg(test)]
 mod tests {
-    use checker::report::Report;
+    use checker::report::CheckReport;
 
     use super::*;
 
-    fn run_verdict(checks: &[(&str, Verdict)]) -> RunVerdict {
-        let report = |(name, verdict): &(&str, Verdict)| Report::new(*name, *verdict, "");
-        RunVerdict::of_checks(checks.iter().map(report).collect())
+    fn run_verdict(checks: &[(&str, Verdict)]) -> Judgement {
+        let report = |(name, verdict): &(&str, Verdict)| CheckReport::new(*name, *verdict, "");
+        Judgement::of_checks(checks.iter().map(report).collect())
     }
 
     #[test]

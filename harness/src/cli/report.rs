@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use checker::analysis::{AnalysisOptions, RunVerdict};
+use checker::analysis::Judgement;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::out;
@@ -76,7 +76,7 @@ fn campaign(arguments: &ReportArguments) -> Exit {
 }
 
 /// Returns the stored verdict of a run directory, or checks a history file to get one.
-fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
+fn run_verdict(arguments: &ReportArguments) -> Result<Judgement, String> {
     let ReportArguments { path, out, junit, checking, .. } = arguments;
     if let Some(reason) = checking.contradiction(path) {
         return Err(reason);
@@ -94,19 +94,16 @@ fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
         return Err(format!("{} is the history: the report would overwrite it", path.display()));
     }
     let mut settings = checking.settings()?;
-    settings.base = AnalysisOptions {
-        limits: arguments.limits.limits(),
-        input_limits: arguments.input_limits.limits(),
-        measure_power: true,
-        ..settings.base
-    };
+    settings.limits = arguments.limits.limits();
+    settings.input_limits = arguments.input_limits.limits();
+    settings.measure_power = true;
     let analysis = objects::analyze(path, &settings).map_err(|error| sanitize::line(&error))?;
     checking.advise(&analysis);
-    Ok(analysis.run_verdict().clone())
+    Ok(analysis.judgement)
 }
 
 /// Writes what was asked for. Returns the path of the page.
-fn write(arguments: &ReportArguments, run_verdict: &RunVerdict) -> anyhow::Result<PathBuf> {
+fn write(arguments: &ReportArguments, run_verdict: &Judgement) -> anyhow::Result<PathBuf> {
     let ReportArguments { path, out, junit, .. } = arguments;
     if let Some(file) = junit {
         report::write_junit(path, run_verdict, file)?;

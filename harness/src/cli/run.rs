@@ -543,7 +543,6 @@ impl RunOptions {
             simulated: false,
             schedule: None,
             prepared: self.prepared.clone(),
-            rules_must_take_effect: true,
         }
     }
 }

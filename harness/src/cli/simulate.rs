@@ -188,7 +188,6 @@ impl SimulateArguments {
             simulated: true,
             schedule: None,
             prepared: None,
-            rules_must_take_effect: true,
         }
     }
 

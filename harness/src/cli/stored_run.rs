@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use checker::analysis::{AnalysisOptions, RunVerdict};
+use checker::analysis::{Judgement, Settings};
 use checker::input::located;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::run_directory::RunInfo;
@@ -42,7 +42,7 @@ pub(super) struct StoredRun {
     pub(super) schedule: Schedule,
     /// The text of `schedule.jsonl`.
     pub(super) schedule_text: String,
-    pub(super) run_verdict: RunVerdict,
+    pub(super) run_verdict: Judgement,
 }
 
 impl StoredRun {
@@ -135,7 +135,7 @@ impl StoredRun {
 
     /// Returns the verdict with violations as this version describes them, to find them in new
     /// runs. Without a history, only the names of the violated checks are left.
-    pub(super) fn comparable_verdict(&self, limits: &LimitArguments) -> Result<RunVerdict, String> {
+    pub(super) fn comparable_verdict(&self, limits: &LimitArguments) -> Result<Judgement, String> {
         if located(&self.dir.join("history.jsonl")).exists() {
             return check_now(&self.dir, limits);
         }
@@ -198,7 +198,7 @@ fn workload(
 }
 
 /// Returns the verdict of a run, or checks it now if it was killed before it was checked.
-pub(super) fn run_verdict(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
+pub(super) fn run_verdict(dir: &Path, limits: &LimitArguments) -> Result<Judgement, String> {
     match read_verdict(dir).map_err(|error| format!("{error:#}"))? {
         Some(run_verdict) => Ok(run_verdict),
         None => check_now(dir, limits),
@@ -206,9 +206,8 @@ pub(super) fn run_verdict(dir: &Path, limits: &LimitArguments) -> Result<RunVerd
 }
 
 /// Checks a run directory with this version.
-fn check_now(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
-    let options = AnalysisOptions { limits: limits.limits(), ..AnalysisOptions::default() };
-    objects::analyze(dir, &options.into())
-        .map(|it| it.run_verdict().clone())
-        .map_err(|error| error.to_string())
+fn check_now(dir: &Path, limits: &LimitArguments) -> Result<Judgement, String> {
+    let mut options = Settings::default();
+    options.limits = limits.limits();
+    objects::analyze(dir, &options).map(|it| it.judgement).map_err(|error| error.to_string())
 }

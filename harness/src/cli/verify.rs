@@ -6,9 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::analysis::fits;
-use checker::certificate::{
-    Accepted, Certificate, Failure, Fingerprint, Limit, Refusal, VerifyLimits,
-};
+use checker::certificate::{Accepted, Certificate, Fingerprint, Limit, Refusal, VerifyLimits};
 use checker::history::History;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
@@ -76,30 +74,26 @@ pub(super) fn verify(arguments: &VerifyArguments) -> Exit {
     let object = object.transpose().map_err(usage)?.map(|object| Arc::new(object).for_checker());
 
     let limits = arguments.limits(&history);
-    Ok(match certificate.verify_in_detail(&history, &file, object.as_ref(), limits) {
+    Ok(match certificate.verify_within(&history, &file, object.as_ref(), limits) {
         Ok(accepted) => {
             print(&certificate, &accepted, history.operations().len());
             ExitCode::Valid
         }
-        Err(failure) => report_failure(failure),
+        Err(refusal) => report_refusal(&refusal),
     })
 }
 
 /// Says why a certificate proves nothing, and which option may help.
-fn report_failure(failure: Failure) -> ExitCode {
-    let remedy = match failure.limit {
-        Some(Limit::Time) => "; raise --time-limit",
-        Some(Limit::Memory) => "; raise --memory-limit",
-        None => "",
-    };
-    match failure.refusal {
+fn report_refusal(refusal: &Refusal) -> ExitCode {
+    let remedy = match refusal {
         Refusal::Unproved(reason) => {
-            super::fail(ExitCode::Violation, &format!("not proved: {reason}"))
+            return super::fail(ExitCode::Violation, &format!("not proved: {reason}"));
         }
-        Refusal::Undecided(reason) => {
-            super::fail(ExitCode::Undecided, &format!("unknown: {reason}{remedy}"))
-        }
-    }
+        Refusal::AtLimit(Limit::Time, _) => "; raise --time-limit",
+        Refusal::AtLimit(Limit::Memory, _) => "; raise --memory-limit",
+        _ => "",
+    };
+    super::fail(ExitCode::Undecided, &format!("unknown: {refusal}{remedy}"))
 }
 
 /// Says what the certificate proves, and under which conditions.

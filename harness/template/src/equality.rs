@@ -5,7 +5,6 @@
 
 use std::ops::Range;
 
-use checker_base::sort::SharedSort;
 use minijinja::value::{Value as Item, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State};
 
@@ -79,7 +78,7 @@ pub(super) fn is_ordered(chain: Vec<Item>) -> Result<bool, Error> {
 /// Applies the edits that `rewrite` makes to each comparison of the source.
 fn edited(source: &str, rewrite: Rewrite) -> String {
     let mut edits = edits(source, rewrite);
-    edits.shared_sort_by_key(|(range, _)| (range.start, range.end));
+    edits.sort_by_key(|(range, _)| (range.start, range.end));
     let mut text = String::new();
     let mut copied = 0;
     for (range, replacement) in edits {

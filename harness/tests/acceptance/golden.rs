@@ -21,9 +21,8 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use checker::analysis::{RunVerdict, Unknown};
-use checker::fingerprint::{fingerprints, first_fingerprint};
-use checker::verdict::Judgement;
+use checker::analysis::{Judgement, Unknown};
+use checker::fingerprint::fingerprints;
 use test_support::{Place, repository, text};
 
 const PROMPT: &str = "$ ";
@@ -97,13 +96,13 @@ fn describe(output: &Output) -> String {
 /// Lists what `--allow-known` matches, what campaigns group by, and what `--retries` asks.
 fn conclusions(run_verdict: &Judgement) -> String {
     let mut lines = String::new();
-    let first = first_fingerprint(run_verdict);
+    let first = run_verdict.first_fingerprint();
     for fingerprint in fingerprints(run_verdict) {
         let is_first = first.as_ref() == Some(&fingerprint);
         let label = if is_first { "first fingerprint" } else { "fingerprint" };
         writeln!(lines, "{label}: {fingerprint}").unwrap();
     }
-    if let Some(unknown) = Unknown::of(&RunVerdict::from(run_verdict.clone())) {
+    if let Some(unknown) = Unknown::of(run_verdict) {
         writeln!(lines, "only lacks evidence: {}", unknown.only_lacks_evidence()).unwrap();
     }
     lines

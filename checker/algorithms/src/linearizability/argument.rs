@@ -61,16 +61,14 @@ impl Argument {
         let time = culprit.completed_time().or_else(|| ends.max());
         let time = time.unwrap_or_else(|| culprit.invoked_time());
         let object = object_name(culprit, noun(model));
-        Violation {
-            fingerprint: self.fingerprint(history, model),
-            summary: format!("{object}: {} at {}: {}", self.kind, seconds(time), claim(culprit)),
-            time: Some(time),
-            key: culprit.key().map(Cow::into_owned),
-            explanation: self.steps,
-            operations: listed.into_iter().map(OperationReport::of).collect(),
-            cycle: vec![],
-            outage: None,
-        }
+        Violation::new(
+            self.fingerprint(history, model),
+            format!("{object}: {} at {}: {}", self.kind, seconds(time), claim(culprit)),
+            self.steps,
+        )
+        .at(time)
+        .on_key(culprit.key().map(Cow::into_owned))
+        .with_operations(listed.into_iter().map(OperationReport::of).collect())
     }
 }
 

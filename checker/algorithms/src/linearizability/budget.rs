@@ -5,11 +5,24 @@ use std::time::{Duration, Instant};
 
 /// The limits of a check.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct Limits {
     /// The time limit, from the beginning of the check.
     pub time: Duration,
     /// The memory limit of all searches together.
     pub memory_bytes: u64,
+}
+
+impl Limits {
+    /// Returns these limits with another time.
+    pub fn with_time(self, time: Duration) -> Self {
+        Self { time, ..self }
+    }
+
+    /// Returns these limits with another amount of memory.
+    pub fn with_memory_bytes(self, memory_bytes: u64) -> Self {
+        Self { memory_bytes, ..self }
+    }
 }
 
 impl Default for Limits {

@@ -3,7 +3,7 @@
 use checker_base::history::History;
 use checker_base::history::Object;
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 
 use super::argument::{Contradiction, IMPOSSIBLE};
@@ -70,7 +70,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Adds the stale reads of all registers that were found invalid to their report.
-    pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
+    pub(super) fn count_stale_reads(&self, report: &mut CheckReport, budget: &Budget) {
         if let Algorithm::Register(checker) = &self.algorithm
             && report.verdict == Verdict::Invalid
         {

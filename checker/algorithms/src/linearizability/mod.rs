@@ -34,10 +34,9 @@ mod timeline;
 use checker_base::history::{History, Object, Objects};
 use checker_base::models::Model;
 use checker_base::proof::ObjectProof;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::specification::{ObjectConsistency, Specification};
 use checker_base::text::key_name;
-use checker_base::verdict::CheckReport;
 use rayon::prelude::*;
 
 pub use self::budget::Limits;
@@ -54,8 +53,7 @@ pub const NAME: &str = "linearizable";
 /// Checks every object of a history. The model must have all operations of the history. A history
 /// without a successful operation is never valid.
 pub fn check(history: &History, model: Model, limits: &Limits) -> CheckReport {
-    let (report, _) = evaluate(history, model, limits, false);
-    report.into()
+    evaluate(history, model, limits, false).0
 }
 
 /// Checks every object of a history, and returns a proof for each.
@@ -64,8 +62,7 @@ pub fn check_with_proofs(
     model: Model,
     limits: &Limits,
 ) -> (CheckReport, Vec<ObjectProof>) {
-    let (report, proofs) = evaluate(history, model, limits, true);
-    (report.into(), proofs)
+    evaluate(history, model, limits, true)
 }
 
 /// Whether an object of a history is certainly not linearizable, as far as a search of so many
@@ -83,7 +80,7 @@ pub fn evaluate(
     model: Model,
     limits: &Limits,
     with_order: bool,
-) -> (Report, Vec<ObjectProof>) {
+) -> (CheckReport, Vec<ObjectProof>) {
     // The limits hold for all objects together.
     let budget = Budget::new(limits);
     let checker = Checker::new(history, model);
@@ -110,12 +107,13 @@ pub fn check_custom<S: Specification + Sync + ?Sized>(
     consistency: ObjectConsistency,
     limits: &Limits,
     with_proofs: bool,
-) -> (Report, Vec<ObjectProof>) {
+) -> (CheckReport, Vec<ObjectProof>) {
     let budget = Budget::new(limits);
     let search = search::CustomSearch::new(history, specification, consistency);
     let summary = decide_each(history, |object| search.evaluate(object, &budget, with_proofs));
-    let (report, proofs) = summary.conclude(history);
-    (Report { name: consistency.name().into(), ..report }, proofs)
+    let (mut report, proofs) = summary.conclude(history);
+    report.name = consistency.name().into();
+    (report, proofs)
 }
 
 /// Decides the objects of a history in parallel.

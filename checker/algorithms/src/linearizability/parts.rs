@@ -180,7 +180,7 @@ mod tests {
             reads.extend([format!("0 invoke {read}"), format!("0 ok {read}")]);
         }
         let history = recorded(&[lines, reads].concat());
-        let limits = Limits { memory_bytes: 64 << 20, ..Limits::default() };
+        let limits = Limits::default().with_memory_bytes(64 << 20);
         let (report, proofs) = check_with_proofs(&history, Model::MultiRegister, &limits);
         assert_eq!(report.verdict, Verdict::Valid, "{}", report.detail);
         verify_all(&history, Model::MultiRegister, "strict-serializable", &proofs).unwrap();

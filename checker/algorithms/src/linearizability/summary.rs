@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::{History, Outcome, ValueId};
 use checker_base::proof::{ObjectProof, Proof};
-use checker_base::report::{Fingerprint, Report, Violation};
-use checker_base::sort::SharedSort;
+use checker_base::report::{CheckReport, Fingerprint, Violation};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 
@@ -46,7 +45,7 @@ impl Summary {
     }
 
     /// Returns the report of the history, and the proofs of its objects.
-    pub(super) fn conclude(mut self, history: &History) -> (Report, Vec<ObjectProof>) {
+    pub(super) fn conclude(mut self, history: &History) -> (CheckReport, Vec<ObjectProof>) {
         let operations = history.operations();
         let scope = format!("{} operations on {}", operations.len(), counted(self.objects, "key"));
 
@@ -57,8 +56,8 @@ impl Summary {
             if !self.unknown.is_empty() {
                 detail += &format!(", {} unknown", counted(self.unknown.len(), "key"));
             }
-            self.violations.shared_sort_by_key(|violation| violation.time);
-            let mut report = Report::invalid(NAME, detail, self.violations);
+            self.violations.sort_by_key(|violation| violation.time);
+            let mut report = CheckReport::invalid(NAME, detail, self.violations);
             report.attachments.former_fingerprints = former_fingerprints(&self.fingerprints);
             return (report, self.proofs);
         }
@@ -66,17 +65,17 @@ impl Summary {
         if let Some(first) = self.unknown.first() {
             let unknown = counted(self.unknown.len(), "key");
             let detail = format!("{scope}; {unknown} unknown, first {first}");
-            return (Report::new(NAME, Verdict::Unknown, detail), self.proofs);
+            return (CheckReport::new(NAME, Verdict::Unknown, detail), self.proofs);
         }
 
         // A system that rejects every request is linearizable, but that proves nothing.
         let has_success = operations.iter().any(|operation| operation.outcome == Outcome::Ok);
         if !has_success {
             let detail = "no operation succeeded, so the result is unknown";
-            return (Report::new(NAME, Verdict::Unknown, detail), Vec::new());
+            return (CheckReport::new(NAME, Verdict::Unknown, detail), Vec::new());
         }
 
-        (Report::new(NAME, Verdict::Valid, scope), self.proofs)
+        (CheckReport::new(NAME, Verdict::Valid, scope), self.proofs)
     }
 }
 

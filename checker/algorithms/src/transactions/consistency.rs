@@ -4,10 +4,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use checker_base::models::Model;
-
 /// A consistency model of transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
 pub enum Consistency {
     /// Writes of transactions do not interleave (PL-1).
     ReadUncommitted,
@@ -205,12 +204,6 @@ impl Consistency {
     /// Whether it is the other model or implies it.
     pub fn is_at_least(self, weaker: Self) -> bool {
         RuledOut::from_weakest([weaker]).has(self)
-    }
-
-    /// Returns the anomalies that the model forbids and the check does not search for.
-    #[deprecated(note = "every model is checked by its whole definition")]
-    pub fn unchecked(self, _: Model) -> Option<&'static str> {
-        None
     }
 
     /// Returns the model as a list.

@@ -9,6 +9,7 @@ use super::micro::{Action, Micro, Transactions};
 
 /// A drawing of a shortest cycle.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Drawing {
     /// The name of the anomaly, which is also good for a file.
     pub name: &'static str,

@@ -35,16 +35,11 @@ pub(super) fn explain(
     steps.extend(witnesses.iter().map(|(key, reader)| explanation.witness(*key, *reader)));
     let has_key = found.key != ValueId::NIL;
     let key = has_key.then(|| transactions.history.values().words(found.key));
-    Violation {
-        fingerprint: explanation.fingerprint(),
-        summary: explanation.summary(),
-        time,
-        key,
-        explanation: steps,
-        operations: shown.iter().map(view).map(OperationReport::of).collect(),
-        cycle: cycle(transactions.history, found, &shown),
-        outage: None,
-    }
+    Violation::new(explanation.fingerprint(), explanation.summary(), steps)
+        .at(time)
+        .on_key(key)
+        .with_operations(shown.iter().map(view).map(OperationReport::of).collect())
+        .with_cycle(cycle(transactions.history, found, &shown))
 }
 
 /// Returns the keys of lists whose order an anomaly uses although none of its transactions read it,
@@ -110,7 +105,7 @@ fn cycle(history: &History, found: &FoundAnomaly, shown: &[u32]) -> Vec<Dependen
         let next = found.cycle[(at + 1) % found.cycle.len()].from;
         let from = shown.binary_search(&edge.from).ok()?;
         let to = shown.binary_search(&next).ok()?;
-        Some(DependencyReport { from, to, label: label(history, edge) })
+        Some(DependencyReport::new(from, to, label(history, edge)))
     };
     edges.filter_map(report).collect()
 }

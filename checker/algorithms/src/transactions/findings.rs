@@ -2,8 +2,7 @@
 
 use checker_base::history::ValueId;
 use checker_base::proof::{Edge, ObjectProof};
-use checker_base::report::Report;
-use checker_base::verdict::CheckReport;
+use checker_base::report::CheckReport;
 
 use super::anomaly::Anomaly;
 use super::consistency::RuledOut;
@@ -20,20 +19,6 @@ pub struct Findings {
     pub anomalies: Vec<FoundAnomaly>,
     /// The models that the anomalies rule out.
     pub ruled_out: RuledOut,
-}
-
-/// The unreleased form of [`Findings`]. Its [`Report`] can gain fields, unlike a [`CheckReport`].
-pub struct Results {
-    pub report: Report,
-    pub proofs: Vec<ObjectProof>,
-    pub anomalies: Vec<FoundAnomaly>,
-    pub(super) ruled_out: RuledOut,
-}
-
-impl From<Results> for Findings {
-    fn from(Results { report, proofs, anomalies, ruled_out }: Results) -> Self {
-        Self { report: report.into(), proofs, anomalies, ruled_out }
-    }
 }
 
 /// An anomaly with an example.

@@ -41,7 +41,6 @@ use self::budget::Budget;
 pub use self::consistency::{Consistency, RuledOut};
 pub use self::drawing::draw_cycles;
 pub use self::drawing::{Drawing, drawings};
-use self::findings::Results;
 use self::findings::{Anomalies, Dependencies};
 pub use self::findings::{Findings, FoundAnomaly};
 use self::graph::Graph;
@@ -55,14 +54,6 @@ use self::states::ListStates;
 use self::subgraph::CyclicSubgraph;
 use self::versions::{DuplicateWrite, Versions, without_repeated_values};
 use crate::linearizability::Limits;
-
-/// The name of [`FoundAnomaly`] in commit aaf388e.
-#[deprecated(note = "renamed to `FoundAnomaly`")]
-pub type Found = FoundAnomaly;
-
-/// The name of [`InvalidTransaction`] in commit aaf388e.
-#[deprecated(note = "renamed to `InvalidTransaction`")]
-pub type NoTransactions = InvalidTransaction;
 
 /// The memory of an arc while the graph is built, in bytes: two copies and its share of the tables.
 const ARC_BYTES: u64 = 64;
@@ -85,17 +76,7 @@ pub fn check_assuming(
     assumptions: Assumptions,
     limits: &Limits,
 ) -> Result<Findings, InvalidTransaction> {
-    check_within(history, model, consistency, assumptions, Budget::new(limits)).map(Findings::from)
-}
-
-/// Like [`check`], for the table of checks.
-pub fn find(
-    history: &History,
-    model: Model,
-    consistency: Consistency,
-    limits: &Limits,
-) -> Result<Results, InvalidTransaction> {
-    check_within(history, model, consistency, Assumptions::default(), Budget::new(limits))
+    check_within(history, model, consistency, assumptions, Budget::new(limits))
 }
 
 fn check_within(
@@ -104,7 +85,7 @@ fn check_within(
     consistency: Consistency,
     assumptions: Assumptions,
     budget: Budget,
-) -> Result<Results, InvalidTransaction> {
+) -> Result<Findings, InvalidTransaction> {
     let transactions = Transactions::of(history, model)?;
     let case = Case { transactions, consistency };
     let is_ok = |place: u32| case.transactions.outcome(place) == Outcome::Ok;
@@ -217,7 +198,7 @@ enum LevelResult {
 }
 
 impl Case<'_> {
-    fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Results, DuplicateWrite> {
+    fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Findings, DuplicateWrite> {
         let search = if self.transactions.has_gaps() {
             phantoms::check(self, assumptions, budget)?
         } else {

@@ -3,8 +3,6 @@
 //! insert there. So a history is checked with and without the gaps, and a cycle that needs them is
 //! G2 and not G2-item.
 
-use checker_base::sort::SharedSort;
-
 use super::budget::Budget;
 use super::consistency::Consistency::{self, *};
 use super::versions::DuplicateWrite;
@@ -74,7 +72,7 @@ fn cycles(mut search: Search) -> Vec<FoundAnomaly> {
 fn with_phantoms(case: &Case<'_>, mut search: Search, mut found: Vec<FoundAnomaly>) -> Search {
     found.retain(|found| search.anomalies.iter().all(|item| item.anomaly != found.anomaly));
     // Several kinds share a name. The example of each is a violation if there is one.
-    found.shared_sort_by_key(|found| !found.anomaly.all_ruled_out().has(case.consistency));
+    found.sort_by_key(|found| !found.anomaly.all_ruled_out().has(case.consistency));
     for found in found {
         let phantom = weakest_violated(found.anomaly, case.consistency).map(Anomaly::Contradiction);
         let anomaly = phantom.unwrap_or(found.anomaly);

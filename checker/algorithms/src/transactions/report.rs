@@ -2,25 +2,25 @@
 
 use checker_base::history::ValueId;
 use checker_base::proof::{ObjectProof, Proof};
-use checker_base::report::{Report, Violation, ViolationGroup};
+use checker_base::report::{CheckReport, Violation, ViolationGroup};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 
 use super::anomaly::Anomaly;
 use super::consistency::{Consistency, RuledOut};
-use super::findings::{FoundAnomaly, Results};
+use super::findings::{Findings, FoundAnomaly};
 use super::versions::DuplicateWrite;
 use super::{Case, LevelResult, Search, explain};
 
 impl Case<'_> {
-    pub(super) fn findings(&self, search: Search) -> Results {
+    pub(super) fn findings(&self, search: Search) -> Findings {
         let ruled_out = search.ruled_out();
         let report = self.report(&search, &ruled_out);
         let proofs = self.proofs(&search, report.verdict);
-        Results { report, proofs, anomalies: search.anomalies, ruled_out }
+        Findings { report, proofs, anomalies: search.anomalies, ruled_out }
     }
 
-    fn report(&self, search: &Search, ruled_out: &RuledOut) -> Report {
+    fn report(&self, search: &Search, ruled_out: &RuledOut) -> CheckReport {
         let violated: Vec<_> = self.violated(search).collect();
         let name = self.consistency.name().to_string();
         if !violated.is_empty() {
@@ -35,13 +35,17 @@ impl Case<'_> {
             let group = |(proof, found): (usize, &&FoundAnomaly)| {
                 let mut group = ViolationGroup::new(&found.anomaly.to_string());
                 group.add_proven(&violations[proof]);
-                ViolationGroup { count: found.count, proof, ..group }
+                group.count = found.count;
+                group.proof = proof;
+                group
             };
             let groups = Vec::from_iter(violated.iter().enumerate().map(group));
-            return Report { groups, ..Report::invalid(name, detail, violations) };
+            let mut report = CheckReport::invalid(name, detail, violations);
+            report.groups = groups;
+            return report;
         }
         let (verdict, detail) = self.verdict_without_violation(search, ruled_out);
-        Report::new(name, verdict, detail)
+        CheckReport::new(name, verdict, detail)
     }
 
     /// Lists the anomalies that the requested model forbids.
@@ -121,11 +125,11 @@ impl Case<'_> {
         format!("{} on {keys}", counted(self.transactions.len(), "transaction"))
     }
 
-    pub(super) fn unknown(&self, detail: String) -> Results {
+    pub(super) fn unknown(&self, detail: String) -> Findings {
         let name = self.consistency.name().to_string();
-        let report = Report::new(name, Verdict::Unknown, detail);
+        let report = CheckReport::new(name, Verdict::Unknown, detail);
         let ruled_out = RuledOut::default();
-        Results { report, proofs: vec![], anomalies: vec![], ruled_out }
+        Findings { report, proofs: vec![], anomalies: vec![], ruled_out }
     }
 
     /// Explains that two writers of one value make reads ambiguous, which is a fault of the

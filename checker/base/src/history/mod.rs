@@ -53,10 +53,6 @@ pub use unframed::strip_unframed;
 pub use value::{Shape, ValueId, Values};
 pub use write::{Compression, Compressor, Format, WriteError};
 
-/// The name of [`OpenOperation`] in commit aaf388e.
-#[deprecated(note = "renamed to `OpenOperation`")]
-pub type Begun = OpenOperation;
-
 #[cfg(test)]
 mod tests {
     use super::*;

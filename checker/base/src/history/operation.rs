@@ -16,7 +16,6 @@ use super::names::Names;
 use super::origin::Origin;
 use super::times::Times;
 use super::{Access, Cause, Event, ValueId, Values};
-use crate::sort::SharedSort;
 use crate::verdict::{FailureReason, OutcomeCounts};
 
 /// How an operation ended.
@@ -294,7 +293,7 @@ impl History {
             let reason = reason.cloned().unwrap_or_default();
             failures.push(FailureReason { reason, outcome: outcome.into(), operations });
         }
-        failures.shared_sort_by_key(|failure| Reverse(failure.count()));
+        failures.sort_by_key(|failure| Reverse(failure.count()));
         failures
     }
 

@@ -8,7 +8,6 @@ use rustc_hash::FxHashMap;
 use super::wrapper::is_output;
 use super::{Shape, ValueId, Values, field_name};
 use crate::escape::name;
-use crate::sort::SharedSort;
 
 /// How many parts are examined, the most frequent first. More are the keys of data.
 const PARTS_MAX: usize = 64;
@@ -89,7 +88,7 @@ impl Parts {
     /// Returns the most frequent parts, and rarer boolean ones. `output` names the response.
     pub fn finish(self, values: &Values, output: &str) -> Vec<Part> {
         let mut all = Vec::from_iter(self.0);
-        all.shared_sort_by_key(|(_, entries)| std::cmp::Reverse(entries.len()));
+        all.sort_by_key(|(_, entries)| std::cmp::Reverse(entries.len()));
         // A flag such as `timed_out` is rare by nature.
         let rare = all.split_off(all.len().min(PARTS_MAX)).into_iter();
         let flags =

@@ -29,6 +29,7 @@ pub use self::initial::InitialValues;
 
 /// The model against which a history is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumMessage)]
+#[non_exhaustive]
 pub enum Model {
     /// A register: `read` and `write`.
     Register,

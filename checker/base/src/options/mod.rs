@@ -1,20 +1,22 @@
 //! Options of the checks of histories.
 
-mod check_options;
 mod stream;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
-pub use self::check_options::CheckOptions;
 pub use self::stream::StreamOptions;
 use crate::models::initial::InitialValues;
 
-/// The options of the checks of histories: the object `options` of a checker plan. Without any, a
-/// check reports only what is wrong for every system.
+/// The options of the checks of histories. Assign to its fields, as in `options.total = Some(100)`,
+/// or parse the JSON of `--options`. Without any, a check reports only what is wrong for every
+/// system.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
 pub struct Options {
     /// Every model: the states in which objects begin: `{"all": 0, "keys": {"x": 1}}`.
     #[serde(skip_serializing_if = "InitialValues::is_empty")]
@@ -23,9 +25,10 @@ pub struct Options {
     /// `:linearizable?`). `stream`: the same for polls, and later sends have greater offsets.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub linearizable: bool,
-    /// `set-full`: reads may be old until the end. Then each node must return everything.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub eventual: bool,
+    /// `set-full`: reads may be old until the end. Then each node must return everything. If the
+    /// model is guessed, final reads imply this unless it is false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub eventual: Option<bool>,
     /// `set-full`: limits of the time from when an element is known until every read has it, by
     /// quantile (`p50`, `p90`, `p95`, `p99`, `p99.9`, `max`), in nanoseconds.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -36,9 +39,13 @@ pub struct Options {
     /// `bank`: the total of all balances. By default the total of the first read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<i64>,
-    /// `delivery`: how often the broker guarantees to deliver a message.
-    #[serde(skip_serializing_if = "Guarantee::is_default")]
-    pub delivery: Guarantee,
+    /// `delivery`: how often the broker guarantees to deliver a message; by default at least once.
+    /// `stream`: how often one send may add an entry; by default once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub delivery: Option<Guarantee>,
+    /// `stream`: the log may drop entries that later ones replace.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub compacted: bool,
     /// `delivery`: how soon the broker delivers a message again that no consumer acknowledges, in
     /// nanoseconds. Without it, such a message is never missing for certain.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -86,12 +93,48 @@ impl Options {
         *self == Self::default()
     }
 
+    /// Lists the names of the options that differ from their defaults.
+    pub fn names(&self) -> BTreeSet<String> {
+        // Serialization skips every field that has its default.
+        let fields: Map<String, Value> =
+            serde_json::to_value(self).and_then(serde_json::from_value).unwrap_or_default();
+        fields.into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// Whether reads may be old until the end.
+    pub fn is_eventual(&self) -> bool {
+        self.eventual == Some(true)
+    }
+
+    /// Returns what a broker guarantees.
+    pub fn guarantee(&self) -> Guarantee {
+        self.delivery.unwrap_or_default()
+    }
+
+    /// Returns what a log guarantees.
+    pub fn stream(&self) -> StreamOptions {
+        StreamOptions {
+            linearizable: self.linearizable,
+            at_least_once: self.delivery == Some(Guarantee::AtLeastOnce),
+            exactly_once: self.delivery == Some(Guarantee::ExactlyOnce),
+            compacted: self.compacted,
+        }
+    }
+
     /// Whether `availability` has a limit, and so can report a violation.
     pub fn limits_availability(&self) -> bool {
         self.gap_max.is_some()
             || self.recovery_max.is_some()
             || self.success_share_min.is_some()
             || !self.gap_max_by_operation.is_empty()
+    }
+}
+
+impl FromStr for Options {
+    type Err = String;
+
+    fn from_str(json: &str) -> Result<Self, String> {
+        serde_json::from_str(json).map_err(|error| error.to_string())
     }
 }
 
@@ -106,11 +149,4 @@ pub enum Guarantee {
     AtMostOnce,
     /// Until a consumer has acknowledged it, and never after that.
     ExactlyOnce,
-}
-
-impl Guarantee {
-    /// Whether this is the default.
-    fn is_default(&self) -> bool {
-        *self == Self::default()
-    }
 }

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::history::View;
-use crate::report::{Fingerprint, OperationReport, Report, Violation, ViolationGroup};
-use crate::sort::SharedSort;
+use crate::report::{CheckReport, Fingerprint, OperationReport, Violation, ViolationGroup};
 use crate::text::{counted, name};
 use crate::verdict::Verdict;
 
@@ -104,7 +103,7 @@ impl Findings {
             group.proof =
                 (0..self.violations.len()).filter(|it| key(*it) < key(group.proof)).count();
         }
-        self.violations.shared_sort_by_key(|violation| violation.time);
+        self.violations.sort_by_key(|violation| violation.time);
     }
 
     /// The number of violations of a kind.
@@ -118,8 +117,8 @@ impl Findings {
         name: &str,
         scope: String,
         doubts: &[String],
-        metrics: BTreeMap<String, Value>,
-    ) -> Report {
+        figures: BTreeMap<String, Value>,
+    ) -> CheckReport {
         self.sort_by_time();
         let (verdict, detail) = if !self.kinds.is_empty() {
             let each: Vec<_> =
@@ -139,7 +138,7 @@ impl Findings {
             (Verdict::Valid, scope)
         };
         let Self { violations, groups, .. } = self;
-        Report { violations, groups, metrics, ..Report::new(name, verdict, detail) }
+        CheckReport { violations, groups, figures, ..CheckReport::new(name, verdict, detail) }
     }
 }
 
@@ -177,7 +176,7 @@ pub fn at_key(key: &str) -> String {
 
 /// Lists operations as evidence, in order of invocation and without repetition.
 pub fn evidence(mut shown: Vec<View<'_>>) -> Vec<OperationReport> {
-    shown.shared_sort_by_key(View::invoked);
+    shown.sort_by_key(View::invoked);
     shown.dedup();
     shown.into_iter().map(OperationReport::of).collect()
 }

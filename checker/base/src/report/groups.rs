@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Report, Violation};
+use super::{CheckReport, Violation};
 use crate::history::View;
 
 /// The kind of violation that is counted in full for registers.
@@ -16,6 +16,7 @@ pub const STALE_READ: &str = "stale read";
 /// The violations of one check that are of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[non_exhaustive]
 pub struct ViolationGroup {
     /// What is wrong, such as `stale read`.
     pub kind: String,
@@ -42,7 +43,7 @@ pub struct ViolationGroup {
 impl ViolationGroup {
     /// Returns the groups of a check. If it `stops_early`, at the first violation of each key, its
     /// counts are lower bounds, except for stale reads that it has counted itself.
-    pub fn all(check: &Report, nodes: &[String], stops_early: bool) -> Vec<Self> {
+    pub fn all(check: &CheckReport, nodes: &[String], stops_early: bool) -> Vec<Self> {
         let has_counts = !check.groups.is_empty();
         let mut groups =
             if has_counts { check.groups.clone() } else { Self::by_fingerprint(&check.violations) };

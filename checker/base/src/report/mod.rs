@@ -1,7 +1,4 @@
-//! What a check reports. The checks and the harness work on these types, which can grow.
-//!
-//! The released types of [`crate::verdict`] cannot. They are the form in which a report is stored,
-//! and in which the library returns it. `stored.rs` converts between the two.
+//! What a check reports. `stored.rs` has its JSON.
 
 pub mod findings;
 mod fingerprint;
@@ -25,15 +22,16 @@ pub use self::fingerprint::{
 pub use self::groups::{STALE_READ, ViolationGroup};
 pub use self::operation::OperationReport;
 pub use self::outage::{Outage, Signature};
-pub use self::stored::EXCUSED;
+pub use self::stored::{EXCUSED, POSSIBLE_VIOLATION};
 pub use self::warning::{Warning, WarningKind};
 pub use crate::fingerprint;
-use crate::verdict::{CheckReport, DependencyReport, Verdict};
+use crate::verdict::{DependencyReport, Verdict};
 
 /// The report of one check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(from = "CheckReport", into = "CheckReport")]
-pub struct Report {
+#[serde(from = "stored::Json", into = "stored::Json")]
+#[non_exhaustive]
+pub struct CheckReport {
     /// The name of the check, as in a workload: `linearizable`, `election-safety`, …
     pub name: String,
     /// The verdict.
@@ -45,13 +43,12 @@ pub struct Report {
     /// The violations by kind, if the check has counted more than it proves.
     pub groups: Vec<ViolationGroup>,
     /// Counts and measurements by name. A name ends with its unit (`docs/checks.md`).
-    pub metrics: BTreeMap<String, Value>,
+    pub figures: BTreeMap<String, Value>,
     /// Whether the check saw a violation that it could not attribute to the system.
     pub has_possible_violation: bool,
     /// The nanoseconds that a slow host took from a deadline, if they explain why it was missed.
     pub exempt_ns: Option<u64>,
-    /// Whether it is unknown although its situation arose. Only a new report says that.
-    #[serde(rename = "has_undecided_case")]
+    /// Whether it is unknown although its situation arose. That is not stored.
     pub has_unknown_case: bool,
     /// Of `nodes-alive`: the crashes that `node-logs` reports too.
     pub logged_crashes: BTreeSet<LoggedCrash>,
@@ -66,7 +63,7 @@ pub struct Attachments {
     /// Of the check `host`: the checks that a slow host made unknown. Older runs do not say.
     pub affected: Option<Vec<String>>,
     /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
-    pub skipped: Vec<Report>,
+    pub skipped: Vec<CheckReport>,
     /// Of `linearizable`: the fingerprints that releases up to 2852b448 wrote, by those that
     /// replace them. Users have them in `--allow-known` and in reproducers.
     pub former_fingerprints: BTreeMap<String, String>,
@@ -112,7 +109,7 @@ impl LoggedCrash {
     }
 }
 
-impl Report {
+impl CheckReport {
     /// Creates a report without violations.
     pub fn new(name: impl Into<String>, verdict: Verdict, detail: impl Into<String>) -> Self {
         Self {
@@ -121,7 +118,7 @@ impl Report {
             detail: detail.into(),
             violations: Vec::new(),
             groups: Vec::new(),
-            metrics: BTreeMap::new(),
+            figures: BTreeMap::new(),
             has_possible_violation: false,
             exempt_ns: None,
             has_unknown_case: false,
@@ -137,6 +134,12 @@ impl Report {
         violations: Vec<Violation>,
     ) -> Self {
         Self { violations, ..Self::new(name, Verdict::Invalid, detail) }
+    }
+
+    /// Adds counts and measurements.
+    pub fn with_figures(mut self, figures: impl IntoIterator<Item = (String, Value)>) -> Self {
+        self.figures.extend(figures);
+        self
     }
 
     /// Creates the report of a violation that may have another cause than the system.
@@ -178,28 +181,74 @@ pub fn check_of(fingerprint: &str) -> &str {
 }
 
 /// A violation of a property, with its evidence.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Violation {
     /// What it has in common with the same bug in other runs. It never changes.
+    #[serde(skip)]
     pub fingerprint: Fingerprint,
     /// What is wrong, in one sentence. It may be reworded: `verdict.json` then has the fingerprint
     /// beside it, and the golden files show both.
     pub summary: String,
     /// When it became certain, in nanoseconds since the run began, if there is such a moment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<u64>,
     /// The key, in a history with keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The steps of the proof, one sentence each.
     pub explanation: Vec<String>,
     /// The operations that prove it, in order of invocation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<OperationReport>,
     /// The cycle of dependencies between these operations, if they are transactions that form one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cycle: Vec<DependencyReport>,
     /// The outage, if the violation is that operations were not served.
+    #[serde(skip)]
     pub outage: Option<Outage>,
 }
 
 impl Violation {
+    /// Creates a violation without a time, a key or operations.
+    pub fn new(fingerprint: Fingerprint, summary: String, explanation: Vec<String>) -> Self {
+        Self {
+            fingerprint,
+            summary,
+            time: None,
+            key: None,
+            explanation,
+            operations: Vec::new(),
+            cycle: Vec::new(),
+            outage: None,
+        }
+    }
+
+    /// Sets the time at which it became certain.
+    pub fn at(self, time: impl Into<Option<u64>>) -> Self {
+        Self { time: time.into(), ..self }
+    }
+
+    /// Sets its key.
+    pub fn on_key(self, key: impl Into<Option<String>>) -> Self {
+        Self { key: key.into(), ..self }
+    }
+
+    /// Sets the operations that prove it.
+    pub fn with_operations(self, operations: Vec<OperationReport>) -> Self {
+        Self { operations, ..self }
+    }
+
+    /// Sets the cycle between its operations.
+    pub fn with_cycle(self, cycle: Vec<DependencyReport>) -> Self {
+        Self { cycle, ..self }
+    }
+
+    /// Sets the outage that it consists of.
+    pub fn with_outage(self, outage: impl Into<Option<Outage>>) -> Self {
+        Self { outage: outage.into(), ..self }
+    }
+
     /// Returns the steps of the explanation for a report about many runs. A long one loses its
     /// middle, because the causes come last.
     pub fn brief_explanation(&self) -> Vec<String> {

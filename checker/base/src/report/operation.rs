@@ -1,14 +1,18 @@
 //! An operation that a violation lists as evidence.
 
+use serde::{Deserialize, Serialize};
+
 use crate::history::{Client, FIRST_PROCESS, Source, View};
 use crate::text::{cite, describe_operation, name};
 
 /// An operation in the evidence of a violation.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct OperationReport {
     /// The process, as the checks number it.
     pub process: u64,
     /// The node that received the request, if it was recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// The operation in words: `read -> 7`, `write 7`, `cas 3 -> 7`.
     pub operation: String,
@@ -17,8 +21,10 @@ pub struct OperationReport {
     /// When it was invoked, in nanoseconds since the run began.
     pub invoked: u64,
     /// When it completed. Absent for an operation that is open or ended *info*.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub completed: Option<u64>,
     /// Where the user's history file has it.
+    #[serde(skip)]
     pub source: Option<Source>,
 }
 
@@ -33,6 +39,11 @@ impl OperationReport {
             completed: operation.completed_time(),
             source: operation.source(),
         }
+    }
+
+    /// Describes the operation in other words.
+    pub fn described_as(self, operation: String) -> Self {
+        Self { operation, ..self }
     }
 
     /// Returns who did the operation.

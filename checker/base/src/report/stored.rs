@@ -1,19 +1,20 @@
-//! Converts reports to and from the released types, which are also their JSON.
-//!
-//! A [`CheckReport`] has no field for what was added later, so that travels in its `figures`. Only
-//! this file knows their names.
+//! The JSON of a report. Beside the measurements, its `figures` hold all that only some reports
+//! have. Only this file knows the names of those.
 
 use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Attachments, Fingerprint, OperationReport, Outage, Report, Violation};
+use super::{Attachments, CheckReport, Fingerprint, Outage, Violation};
 use crate::history::Source;
 use crate::text::name;
-use crate::verdict::{self, CheckReport, POSSIBLE_VIOLATION};
+use crate::verdict::Verdict;
 
-/// The metric of a check that a slow host made unknown: the lost time, in nanoseconds.
+/// The figure of a check that saw a violation, but could not attribute it to the system.
+pub const POSSIBLE_VIOLATION: &str = "possible_violation";
+/// The figure of a check that a slow host made unknown: the lost time, in nanoseconds.
 pub const EXCUSED: &str = "slow_host_ns";
 const GROUPS: &str = "groups";
 const AFFECTED: &str = "affected";
@@ -34,15 +35,26 @@ const SOURCES: &str = "sources";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
-impl From<Report> for CheckReport {
-    fn from(report: Report) -> Self {
-        let Report {
+#[derive(Serialize, Deserialize)]
+pub(super) struct Json {
+    name: String,
+    verdict: Verdict,
+    detail: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    violations: Vec<Violation>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    figures: BTreeMap<String, Value>,
+}
+
+impl From<CheckReport> for Json {
+    fn from(report: CheckReport) -> Self {
+        let CheckReport {
             name,
             verdict,
             detail,
             violations,
             groups,
-            mut metrics,
+            mut figures,
             has_possible_violation,
             exempt_ns,
             has_unknown_case: _,
@@ -65,7 +77,6 @@ impl From<Report> for CheckReport {
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let outages = Vec::from_iter(violations.iter().map(|it| it.outage.clone()));
         let sources = Vec::from_iter(violations.iter().map(sources));
-        let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
         let is_implied = violations.iter().map(implied_fingerprint).eq(stated.iter().cloned());
         for (key, is_present, value) in [
             (FINGERPRINTS, !is_implied, json!(stated)),
@@ -87,26 +98,25 @@ impl From<Report> for CheckReport {
             (SOURCES, sources.iter().flatten().any(Option::is_some), json!(sources)),
         ] {
             if is_present {
-                metrics.insert(key.into(), value);
+                figures.insert(key.into(), value);
             }
         }
-        Self { name, verdict, detail, violations, figures: metrics }
+        Self { name, verdict, detail, violations, figures }
     }
 }
 
-impl From<CheckReport> for Report {
-    fn from(report: CheckReport) -> Self {
-        let CheckReport { name, verdict, detail, violations, figures: mut metrics } = report;
-        let mut violations = Vec::from_iter(violations.into_iter().map(Violation::from));
-        let stated: Vec<Fingerprint> = take(&mut metrics, FINGERPRINTS).unwrap_or_default();
-        for (violation, fingerprint) in violations.iter_mut().zip(stated) {
-            violation.fingerprint = fingerprint;
+impl From<Json> for CheckReport {
+    fn from(Json { name, verdict, detail, mut violations, mut figures }: Json) -> Self {
+        let stated: Vec<Fingerprint> = take(&mut figures, FINGERPRINTS).unwrap_or_default();
+        let mut stated = stated.into_iter();
+        for violation in &mut violations {
+            violation.fingerprint = stated.next().unwrap_or_else(|| implied_fingerprint(violation));
         }
-        let outages: Vec<Option<Outage>> = take(&mut metrics, OUTAGES).unwrap_or_default();
+        let outages: Vec<Option<Outage>> = take(&mut figures, OUTAGES).unwrap_or_default();
         for (violation, outage) in violations.iter_mut().zip(outages) {
             violation.outage = outage;
         }
-        let sources: Vec<Vec<Option<Source>>> = take(&mut metrics, SOURCES).unwrap_or_default();
+        let sources: Vec<Vec<Option<Source>>> = take(&mut figures, SOURCES).unwrap_or_default();
         for (violation, sources) in violations.iter_mut().zip(sources) {
             for (operation, source) in violation.operations.iter_mut().zip(sources) {
                 operation.source = source;
@@ -117,57 +127,25 @@ impl From<CheckReport> for Report {
             verdict,
             detail,
             violations,
-            groups: take(&mut metrics, GROUPS).unwrap_or_default(),
-            has_possible_violation: metrics.remove(POSSIBLE_VIOLATION).is_some(),
-            exempt_ns: take(&mut metrics, EXCUSED),
+            groups: take(&mut figures, GROUPS).unwrap_or_default(),
+            has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
+            exempt_ns: take(&mut figures, EXCUSED),
             has_unknown_case: false,
-            logged_crashes: take(&mut metrics, LOGGED_CRASHES).unwrap_or_default(),
+            logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
             attachments: Attachments {
-                affected: take(&mut metrics, AFFECTED),
-                skipped: take(&mut metrics, SKIPPED).unwrap_or_default(),
-                former_fingerprints: take(&mut metrics, FORMER_FINGERPRINTS).unwrap_or_default(),
-                allowed_errors: take(&mut metrics, ALLOWED_ERRORS).unwrap_or_default(),
-                failed_hook: take(&mut metrics, FAILED_HOOK),
-                unknown_outcomes: take(&mut metrics, UNKNOWN_OUTCOMES).unwrap_or_default(),
-                doubts_system_file: metrics.remove(DOUBTS_SYSTEM_FILE).is_some(),
-                damaged_files: take(&mut metrics, DAMAGED_FILES).unwrap_or_default(),
-                never_injected: take(&mut metrics, NEVER_INJECTED).unwrap_or_default(),
-                from_injected_status: take(&mut metrics, FROM_INJECTED_STATUS).unwrap_or_default(),
+                affected: take(&mut figures, AFFECTED),
+                skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
+                former_fingerprints: take(&mut figures, FORMER_FINGERPRINTS).unwrap_or_default(),
+                allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
+                failed_hook: take(&mut figures, FAILED_HOOK),
+                unknown_outcomes: take(&mut figures, UNKNOWN_OUTCOMES).unwrap_or_default(),
+                doubts_system_file: figures.remove(DOUBTS_SYSTEM_FILE).is_some(),
+                damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
+                never_injected: take(&mut figures, NEVER_INJECTED).unwrap_or_default(),
+                from_injected_status: take(&mut figures, FROM_INJECTED_STATUS).unwrap_or_default(),
             },
-            metrics,
+            figures,
         }
-    }
-}
-
-impl From<Violation> for verdict::Violation {
-    fn from(violation: Violation) -> Self {
-        let Violation { summary, time, key, explanation, operations, cycle, .. } = violation;
-        let operations = operations.into_iter().map(Into::into).collect();
-        Self { summary, time, key, explanation, operations, cycle }
-    }
-}
-
-impl From<verdict::Violation> for Violation {
-    fn from(stored: verdict::Violation) -> Self {
-        let fingerprint = implied_fingerprint(&stored);
-        let verdict::Violation { summary, time, key, explanation, operations, cycle } = stored;
-        let operations = operations.into_iter().map(Into::into).collect();
-        Self { fingerprint, summary, time, key, explanation, operations, cycle, outage: None }
-    }
-}
-
-impl From<OperationReport> for verdict::OperationReport {
-    fn from(report: OperationReport) -> Self {
-        let OperationReport { process, node, operation, outcome, invoked, completed, .. } = report;
-        Self { process, node, operation, outcome, invoked, completed }
-    }
-}
-
-impl From<verdict::OperationReport> for OperationReport {
-    fn from(stored: verdict::OperationReport) -> Self {
-        let verdict::OperationReport { process, node, operation, outcome, invoked, completed } =
-            stored;
-        Self { process, node, operation, outcome, invoked, completed, source: None }
     }
 }
 
@@ -176,8 +154,8 @@ fn sources(violation: &Violation) -> Vec<Option<Source>> {
 }
 
 /// Returns the fingerprint of a stored violation that states none: its summary, without the key.
-/// Released builds wrote no fingerprints, so this rule must not change.
-fn implied_fingerprint(violation: &verdict::Violation) -> Fingerprint {
+/// This rule is part of the format, and must not change.
+fn implied_fingerprint(violation: &Violation) -> Fingerprint {
     let mut text = violation.summary.clone();
     if let Some(key) = &violation.key {
         text = text.replace(&format!("key {}", name(key)), "key");
@@ -185,10 +163,10 @@ fn implied_fingerprint(violation: &verdict::Violation) -> Fingerprint {
     Fingerprint::new(text.strip_prefix("key: ").unwrap_or(&text))
 }
 
-/// Removes a metric if it has the expected type.
-fn take<T: DeserializeOwned>(metrics: &mut BTreeMap<String, Value>, key: &str) -> Option<T> {
-    let value = T::deserialize(metrics.get(key)?).ok()?;
-    metrics.remove(key);
+/// Removes a figure if it has the expected type.
+fn take<T: DeserializeOwned>(figures: &mut BTreeMap<String, Value>, key: &str) -> Option<T> {
+    let value = T::deserialize(figures.get(key)?).ok()?;
+    figures.remove(key);
     Some(value)
 }
 
@@ -196,21 +174,21 @@ fn take<T: DeserializeOwned>(metrics: &mut BTreeMap<String, Value>, key: &str) -
 mod tests {
     use super::*;
 
-    fn stored(violation: Value, metrics: Value) -> Value {
+    fn stored(violation: Value, figures: Value) -> Value {
         let mut report =
             json!({ "name": "c", "verdict": "invalid", "detail": "", "violations": [violation] });
-        if !metrics.is_null() {
-            report["figures"] = metrics;
+        if !figures.is_null() {
+            report["figures"] = figures;
         }
         report
     }
 
-    fn read(report: &Value) -> Report {
+    fn read(report: &Value) -> CheckReport {
         serde_json::from_value(report.clone()).unwrap()
     }
 
     #[test]
-    fn violation_of_a_released_build_gets_the_fingerprint_that_it_had() {
+    fn violation_without_a_stated_fingerprint_gets_that_of_its_summary() {
         for (summary, fingerprint) in [
             ("key k1: stale read at 2.891 s: process 10 on n2 got ok", "c: stale read"),
             ("lost-update of key k1: both wrote it", "c: lost-update of key: both wrote it"),
@@ -233,15 +211,15 @@ mod tests {
 
     #[test]
     fn flags_are_fields_in_a_report_and_figures_in_its_json() {
-        let metrics = json!({
+        let figures = json!({
             "possible_violation": true, "slow_host_ns": 7, "affected": ["recovery"], "count": 1,
             "reports": [{ "name": "bank", "verdict": "valid", "detail": "" }],
         });
-        let old = stored(json!({ "summary": "lost", "explanation": [] }), metrics);
+        let old = stored(json!({ "summary": "lost", "explanation": [] }), figures);
         let report = read(&old);
         assert!(report.has_possible_violation && report.is_exempt());
         assert_eq!(report.attachments.skipped[0].name, "bank");
-        assert_eq!(Vec::from_iter(report.metrics.keys()), ["count"]);
+        assert_eq!(Vec::from_iter(report.figures.keys()), ["count"]);
         assert_eq!(json!(report), old);
     }
 }

@@ -7,6 +7,7 @@ use strum::{EnumIter, EnumMessage, IntoEnumIterator, IntoStaticStr};
 
 /// An entry of `warnings` in `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Warning {
     /// Its kind.
     #[serde(rename = "name")]
@@ -37,6 +38,7 @@ pub struct Warning {
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
+#[non_exhaustive]
 pub enum WarningKind {
     /// The leader was down or isolated and the other nodes were a majority, but none of them ever
     /// took over. So the run did not test failover.

@@ -20,7 +20,7 @@ impl Budget {
 
     /// Returns the limits for a search that begins now.
     pub(crate) fn left(&self) -> Limits {
-        Limits { time: self.limits.time.saturating_sub(self.start.elapsed()), ..self.limits }
+        self.limits.with_time(self.limits.time.saturating_sub(self.start.elapsed()))
     }
 
     /// Names the limit at which the last search gave up, at this time of the history. `remedy` is

@@ -21,7 +21,7 @@ use checker_base::history::{Object, Objects};
 use checker_base::options::Options;
 use checker_base::quantiles::{Quantiles, duration};
 use checker_base::report::findings::Findings;
-use checker_base::report::{Report, fingerprint};
+use checker_base::report::{CheckReport, fingerprint};
 use checker_base::text::{counted, key_name};
 use serde_json::json;
 
@@ -33,14 +33,9 @@ use super::backtracking::{Budget, Conclusion, conclude};
 pub const NAME: &str = "bounded-staleness";
 
 /// Checks every register of a history. Without a limit in the options, only values that no client
-/// wrote are violations.
-pub fn check(history: &History, options: &Options) -> Report {
-    check_within(history, options, &Limits::default())
-}
-
-/// Checks all registers within one time limit. Each read is compared with the limits of staleness
-/// even after that.
-pub fn check_within(history: &History, options: &Options, limits: &Limits) -> Report {
+/// wrote are violations. Each read is compared with the limits of staleness even after the time
+/// limit.
+pub fn check(history: &History, options: &Options, limits: &Limits) -> CheckReport {
     let budget = Budget::start(limits);
     let objects = Objects::of(history);
     let times = history.times();
@@ -172,7 +167,7 @@ impl Totals {
         }
     }
 
-    fn report(self, options: &Options) -> Report {
+    fn report(self, options: &Options) -> CheckReport {
         let doubts: Vec<_> = self.doubt(options).into_iter().chain(self.doubts).collect();
         let ages = Quantiles::of(self.ages);
         let scope = match ages.named("max") {
@@ -185,13 +180,13 @@ impl Totals {
                 counted(self.missed as usize, "version")
             ),
         };
-        let metrics = BTreeMap::from([
+        let figures = BTreeMap::from([
             ("reads".to_string(), json!(self.reads)),
             ("stale".to_string(), json!(ages.count)),
             ("staleness_ns".to_string(), ages.json()),
             ("versions_behind_max".to_string(), json!(self.missed)),
         ]);
-        self.findings.report(NAME, scope, &doubts, metrics)
+        self.findings.report(NAME, scope, &doubts, figures)
     }
 
     /// Says why no read could have broken the guarantee.

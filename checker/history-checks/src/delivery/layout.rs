@@ -5,7 +5,6 @@
 //! one fits clearly better. The caller compares the verdicts of those that remain.
 
 use checker_base::history::{History, ValueId};
-use checker_base::sort::SharedSort;
 use rustc_hash::FxHashSet;
 
 use super::traffic::{Delivery, Layout, Traffic};
@@ -25,7 +24,7 @@ pub(super) fn readings(history: &History) -> Vec<Reading<'_>> {
     }
 
     let mut left: Vec<_> = all.into_iter().map(|it| (Misfit::of(&it.traffic), it)).collect();
-    left.shared_sort_by_key(|(misfit, _)| 2 * misfit.senseless + misfit.all);
+    left.sort_by_key(|(misfit, _)| 2 * misfit.senseless + misfit.all);
     let (best, _) = left[0];
     left.retain(|(misfit, _)| !best.rules_out(misfit));
     left.into_iter().map(|(_, reading)| reading).collect()

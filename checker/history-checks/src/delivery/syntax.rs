@@ -1,7 +1,7 @@
 //! How the lines of a history are read as operations of a message broker.
 
 use checker_base::history::{Completion, History, Outcome, Recorded, Shape, ValueId, Values};
-use checker_base::options::CheckOptions;
+use checker_base::options::Options;
 use checker_base::text::describe_value;
 
 use super::Guarantee;
@@ -18,12 +18,12 @@ pub const SYNTAX: Syntax = Syntax {
 
 const FLAGS: [&str; 3] = ["multiple", "requeue", "batch"];
 
-fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
+fn validate(history: &History, options: &Options) -> Result<(), String> {
     FLAGS.iter().try_for_each(|name| validate_flag(history, name))?;
     reject_envelopes(history)?;
     super::tuples::validate(history)?;
     reject_unclear_zeros(history, options)?;
-    super::validate_layout(history, options.delivery, options.redelivers_within)
+    super::validate_layout(history, options.guarantee(), options.redelivers_within)
 }
 
 fn validate_flag(history: &History, name: &str) -> Result<(), String> {
@@ -38,13 +38,14 @@ fn validate_flag(history: &History, name: &str) -> Result<(), String> {
 }
 
 /// Rejects a violation that rests on acks whose output may be a status or a count.
-fn reject_unclear_zeros(history: &History, options: &CheckOptions) -> Result<(), String> {
+fn reject_unclear_zeros(history: &History, options: &Options) -> Result<(), String> {
     let after_ack = || {
-        let report = super::check_so_far(history, options.delivery);
-        report.metrics.get("after_ack").is_some_and(|count| *count != 0)
+        let report = super::check_so_far(history, options.guarantee());
+        report.figures.get("after_ack").is_some_and(|count| *count != 0)
     };
-    let is_unclear =
-        options.delivery == Guarantee::ExactlyOnce && acks_return_only_zero(history) && after_ack();
+    let is_unclear = options.guarantee() == Guarantee::ExactlyOnce
+        && acks_return_only_zero(history)
+        && after_ack();
     let Some(ack) = history.views().find(|view| is_unclear && view.f() == "ack") else {
         return Ok(());
     };

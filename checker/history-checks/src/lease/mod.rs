@@ -27,7 +27,7 @@ use checker_algorithms::linearizability::Limits;
 use checker_base::history::{History, ValueId};
 use checker_base::options::Options;
 use checker_base::report::findings::Findings;
-use checker_base::report::{Report, fingerprint};
+use checker_base::report::{CheckReport, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 use serde_json::json;
@@ -55,17 +55,13 @@ const MAY_BE_REFUSAL: &str = "the verdict depends on whether responses like this
                               say which is which in a map (--draft-map)";
 
 /// Checks every lease of a history. The options have the time to live, unless the history has it.
-pub fn check(history: &History, options: &Options) -> Report {
-    check_within(history, options, &Limits::default())
-}
-
-/// Checks all leases within one time limit. Pairs of operations are compared even after that.
-pub fn check_within(history: &History, options: &Options, limits: &Limits) -> Report {
+/// One time limit holds for all, and pairs of operations are compared even after it.
+pub fn check(history: &History, options: &Options, limits: &Limits) -> CheckReport {
     Run { history, options, budget: Budget::start(limits), goes_on: false }.report()
 }
 
 /// Checks a history that is still being recorded.
-pub fn check_so_far(history: &History, options: &Options, limits: &Limits) -> Report {
+pub fn check_so_far(history: &History, options: &Options, limits: &Limits) -> CheckReport {
     Run { history, options, budget: Budget::start(limits), goes_on: true }.report()
 }
 
@@ -80,7 +76,7 @@ struct Run<'a> {
 
 /// The result of one [`LockGuess`].
 struct Found {
-    report: Report,
+    report: CheckReport,
     /// The first operation whose lock depends on the guess.
     guess: Option<u32>,
     /// Whether the verdict is unknown because responses may be refusals.
@@ -90,8 +86,8 @@ struct Found {
 impl Run<'_> {
     /// Checks the history with each guess about what names the lock. The verdict is unknown if it
     /// depends on the guess.
-    fn report(&self) -> Report {
-        let unknown = |reason: String| Report::new(NAME, Verdict::Unknown, reason);
+    fn report(&self) -> CheckReport {
+        let unknown = |reason: String| CheckReport::new(NAME, Verdict::Unknown, reason);
         let Found { report, guess, .. } = match self.check(LockGuess::KeyOrName) {
             Ok(found) => found,
             Err(reason) => return unknown(reason),
@@ -141,12 +137,16 @@ impl Run<'_> {
         }
     }
 
-    fn unknown(&self, report: Report, place: u32, reason: &str) -> Report {
+    fn unknown(&self, report: CheckReport, place: u32, reason: &str) -> CheckReport {
         let reason = lines::at(self.history, place, reason);
-        Report { verdict: Verdict::Unknown, detail: reason, violations: Vec::new(), ..report }
+        let mut report = report;
+        report.verdict = Verdict::Unknown;
+        report.detail = reason;
+        report.violations = Vec::new();
+        report
     }
 
-    fn check_lines(&self, lines: Vec<Line>) -> Result<Report, String> {
+    fn check_lines(&self, lines: Vec<Line>) -> Result<CheckReport, String> {
         let history = self.history;
         let mut locks = Locks::new(history, self.options, lines)?;
         tokens::validate_writes(history, &locks.lines)?;
@@ -310,7 +310,7 @@ impl<'a> Totals<'a> {
         self.findings.add(kind, || explain.contradiction(calls, request, fingerprint, summary));
     }
 
-    fn report(mut self, options: &Options) -> Report {
+    fn report(mut self, options: &Options) -> CheckReport {
         let has_no_ttl_at_all = self.acquired == 0 && options.ttl.is_none();
         if self.lacks_ttl || has_no_ttl_at_all {
             let reason = "the time to live is unknown: give it in nanoseconds, as in --options \
@@ -326,7 +326,7 @@ impl<'a> Totals<'a> {
             self.expired
         );
         let count = |kind| json!(self.findings.count(kind));
-        let metrics = BTreeMap::from([
+        let figures = BTreeMap::from([
             ("acquired".to_string(), json!(self.acquired)),
             ("expired".to_string(), json!(self.expired)),
             ("two_holders".to_string(), count(TWO_HOLDERS)),
@@ -334,7 +334,7 @@ impl<'a> Totals<'a> {
             ("lost_leases_renewed".to_string(), count(REVIVED)),
             ("stale_writes".to_string(), count(STALE_WRITE)),
         ]);
-        self.findings.report(NAME, scope, &self.doubts, metrics)
+        self.findings.report(NAME, scope, &self.doubts, figures)
     }
 }
 
@@ -354,8 +354,9 @@ mod tests {
             "1 ok acquire",
         ];
         let history = history(&(0..).zip(events).collect::<Vec<_>>());
-        let options = Options { ttl: Some(100), ..Options::default() };
+        let mut options = Options::default();
+        options.ttl = Some(100);
         assert_eq!(check_so_far(&history, &options, &Limits::default()).verdict, Verdict::Valid);
-        assert_eq!(check(&history, &options).verdict, Verdict::Invalid);
+        assert_eq!(check(&history, &options, &Limits::default()).verdict, Verdict::Invalid);
     }
 }

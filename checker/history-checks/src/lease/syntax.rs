@@ -1,7 +1,7 @@
 //! How the lines of a history are read as operations of a lease.
 
 use checker_base::history::{Completion, History, Recorded, ValueId, Values};
-use checker_base::options::CheckOptions;
+use checker_base::options::Options;
 
 use super::labels::FIELDS;
 use super::lines::LockGuess;
@@ -25,7 +25,7 @@ const FIELD_NAMES: [&str; FIELDS.len()] = {
     names
 };
 
-fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
+fn validate(history: &History, options: &Options) -> Result<(), String> {
     let locks = Locks::new(history, options, reader::read(history, LockGuess::KeyOrName)?)?;
     validate_writes(history, &locks.lines)?;
     locks.lines.iter().try_for_each(|lines| Owners::new(history, lines).map(drop))

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use checker_base::history::{History, Operation, Outcome, ValueId, View};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process, name};
 use rustc_hash::{FxBuildHasher, FxHashSet};
 use serde_json::json;
@@ -28,7 +28,7 @@ use super::versions::{self, Kind};
 pub const NAME: &str = "long-fork";
 
 /// Checks a history.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     let mut forks = Forks::new(history);
     for (place, operation) in history.operations().iter().enumerate() {
         forks.note_writes(place as u32, operation);
@@ -231,7 +231,7 @@ impl<'a> Forks<'a> {
         self.findings.add("forks", || violation(last, fingerprint, &summary, steps, reads));
     }
 
-    fn report(self) -> Report {
+    fn report(self) -> CheckReport {
         let again: Vec<_> =
             (0..self.writers.len() as u32).filter(|key| self.is_written_again(*key)).collect();
         let partial = self.partial_reads;
@@ -250,7 +250,7 @@ impl<'a> Forks<'a> {
             );
         }
 
-        let metrics = [
+        let figures = [
             ("reads", self.reads),
             ("early_reads", self.early_reads),
             ("partial_reads", partial),
@@ -258,12 +258,12 @@ impl<'a> Forks<'a> {
             ("forks", self.findings.count("forks")),
             ("keys_written_again", again.len()),
         ];
-        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count)));
+        let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
         let scope = format!(
             "{} of several keys, {partial} of them between two writes",
             counted(self.reads, "read")
         );
-        self.findings.report(NAME, scope, &doubts, BTreeMap::from(metrics))
+        self.findings.report(NAME, scope, &doubts, BTreeMap::from(figures))
     }
 }
 

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use checker_base::history::{History, Outcome, View};
 use checker_base::report::findings::{Findings, evidence};
-use checker_base::report::{Fingerprint, Report, Violation};
+use checker_base::report::{CheckReport, Fingerprint, Violation};
 use checker_base::text::{
     counted, describe_interval, describe_operation, describe_process, seconds,
 };
@@ -76,12 +76,12 @@ impl Guarantee {
 }
 
 /// Checks all four guarantees.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     evaluate(NAME, history, &Guarantee::ALL)
 }
 
 /// Checks some of the guarantees.
-pub(super) fn evaluate(name: &str, history: &History, guarantees: &[Guarantee]) -> Report {
+pub(super) fn evaluate(name: &str, history: &History, guarantees: &[Guarantee]) -> CheckReport {
     let mut sessions = Sessions {
         versions: Versions::of(history),
         known: HashMap::default(),
@@ -289,7 +289,7 @@ impl Sessions<'_> {
         }
     }
 
-    fn report(self, name: &str, mut doubts: Vec<String>) -> Report {
+    fn report(self, name: &str, mut doubts: Vec<String>) -> CheckReport {
         let count = |guarantee: &Guarantee| self.checked[*guarantee as usize];
         let all: usize = self.guarantees.iter().map(count).sum();
         let each: Vec<_> = self
@@ -314,9 +314,9 @@ impl Sessions<'_> {
             let name = guarantee.name().replace(' ', "_");
             (name, json!({"compared": checked, "broken": broken}))
         };
-        let mut metrics: BTreeMap<_, _> = self.guarantees.iter().map(metric).collect();
-        metrics.insert("without_version".into(), json!(self.unknown));
-        self.findings.report(name, format!("compared: {}", each.join(", ")), &doubts, metrics)
+        let mut figures: BTreeMap<_, _> = self.guarantees.iter().map(metric).collect();
+        figures.insert("without_version".into(), json!(self.unknown));
+        self.findings.report(name, format!("compared: {}", each.join(", ")), &doubts, figures)
     }
 }
 
@@ -348,20 +348,18 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
     let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
     let key = versions.key_words(last.key);
     let name = last.guarantee.name();
-    Violation {
-        fingerprint: Fingerprint::of_object(
+    Violation::new(
+        Fingerprint::of_object(
             &format!("{name} broken"),
             versions.key_name(last.key).is_some(),
             &key,
         ),
-        summary: format!("{key}: {name} broken at {}: no order of the writes fits", seconds(end)),
-        time: Some(end),
-        key: versions.key_name(last.key),
-        explanation: sentences,
-        operations: evidence(shown),
-        cycle: vec![],
-        outage: None,
-    }
+        format!("{key}: {name} broken at {}: no order of the writes fits", seconds(end)),
+        sentences,
+    )
+    .at(end)
+    .on_key(versions.key_name(last.key))
+    .with_operations(evidence(shown))
 }
 
 /// Describes two accesses of a session that break a guarantee, given why.
@@ -386,21 +384,19 @@ fn broken<'a>(
         Guarantee::WritesFollowReads => "wrote a version older than it had read",
     };
     shown.extend([before, now]);
-    Violation {
-        fingerprint: Fingerprint::of_object(
+    Violation::new(
+        Fingerprint::of_object(
             &format!("{} broken", guarantee.name()),
             versions.key_name(access.key).is_some(),
             &key,
         ),
-        summary: format!(
+        format!(
             "{key}: {} broken at {}: {} {did}",
             guarantee.name(),
             seconds(end),
             describe_process(now)
         ),
-        time: Some(end),
-        key: versions.key_name(access.key),
-        explanation: vec![
+        vec![
             format!(
                 "First {} did {}, {}.",
                 describe_process(before),
@@ -415,8 +411,8 @@ fn broken<'a>(
             ),
             why,
         ],
-        operations: evidence(shown),
-        cycle: vec![],
-        outage: None,
-    }
+    )
+    .at(end)
+    .on_key(versions.key_name(access.key))
+    .with_operations(evidence(shown))
 }

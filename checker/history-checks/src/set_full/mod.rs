@@ -32,7 +32,7 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use checker_base::history::{Object, Objects};
 use checker_base::options::Options;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::report::findings::at_key;
 use checker_timeline::host::{Exemption, Host};
 use checker_timeline::last_reads::{LastRead, MAY_LEARN, QuietTime};
@@ -47,18 +47,14 @@ pub const NAME: &str = "set-full";
 const NONE: u32 = u32::MAX;
 
 /// Checks every set of a history. Stale reads are violations only if reads must be `linearizable`.
-pub fn check(history: &History, linearizable: bool) -> Report {
-    check_with(history, &Options { linearizable, ..Options::default() })
-}
-
-/// Checks every set of a history as the options say.
-pub fn check_with(history: &History, options: &Options) -> Report {
-    let quiet = if options.eventual {
+pub fn check(history: &History, options: &Options) -> CheckReport {
+    let quiet = if options.is_eventual() {
         Some(QuietTime::of(history, options.slow_host))
     } else {
         QuietTime::of_marked(history)
     };
-    let reads = Reads { quiet, eventual: options.eventual, linearizable: options.linearizable };
+    let reads =
+        Reads { quiet, eventual: options.is_eventual(), linearizable: options.linearizable };
     let report = evaluate(history, &reads, true).report(&options.stable_latency_max);
     if options.stable_latency_max.is_empty() {
         return report;
@@ -71,7 +67,7 @@ pub fn check_with(history: &History, options: &Options) -> Report {
 
 /// Checks a history that is still being recorded. A missing element counts as lost only if reads
 /// must be linearizable, since a later read may have it again.
-pub fn check_so_far(history: &History, linearizable: bool) -> Report {
+pub fn check_so_far(history: &History, linearizable: bool) -> CheckReport {
     let reads = Reads { quiet: None, eventual: false, linearizable };
     evaluate(history, &reads, linearizable).report(&BTreeMap::new())
 }

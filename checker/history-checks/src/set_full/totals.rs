@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker_base::quantiles::{self, Quantiles, duration};
 use checker_base::report::findings::{Findings, at_key};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, seconds};
 use serde_json::{Value, json};
 
@@ -69,7 +69,7 @@ impl Totals {
     }
 
     /// Builds the report. The limits are those of stable latencies, by quantile.
-    pub(super) fn report(mut self, limits: &BTreeMap<String, u64>) -> Report {
+    pub(super) fn report(mut self, limits: &BTreeMap<String, u64>) -> CheckReport {
         let stable_latency = Quantiles::of(std::mem::take(&mut self.stable));
         self.check_latency(&stable_latency, limits);
         let count_of = |name: &str| self.counts.get(name).copied().unwrap_or(0);
@@ -84,7 +84,7 @@ impl Totals {
             counted(stable, "element"),
             self.describe_latency(&stable_latency)
         );
-        let metrics = BTreeMap::from([
+        let figures = BTreeMap::from([
             ("attempted".to_string(), json!(self.attempts)),
             ("reads".to_string(), json!(self.reads)),
             ("stable".to_string(), json!(stable)),
@@ -98,7 +98,7 @@ impl Totals {
             ("lost_latency_ns".to_string(), Quantiles::of(self.lost_after).json()),
             ("worst_stale_ns".to_string(), worst(&self.worst_stale)),
         ]);
-        self.findings.report(NAME, scope, &self.doubts, metrics)
+        self.findings.report(NAME, scope, &self.doubts, figures)
     }
 
     fn describe_latency(&self, latency: &Quantiles) -> String {
@@ -138,27 +138,19 @@ impl Totals {
     fn too_slow(&self, name: &str, value: u64, limit: u64) -> Violation {
         let slowest = self.worst_stale.iter();
         let slowest = slowest.map(|(latency, name)| format!("{name} after {}", duration(*latency)));
-        Violation {
-            fingerprint: fingerprint!(
-                "the {} stable latency is {N}; the limit is {N}",
-                quantile_name(name)
-            ),
-            summary: format!(
+        Violation::new(
+            fingerprint!("the {} stable latency is {N}; the limit is {N}", quantile_name(name)),
+            format!(
                 "the {} stable latency is {}; the limit is {}",
                 quantile_name(name),
                 duration(value),
                 duration(limit)
             ),
-            time: None,
-            key: None,
-            explanation: vec![
+            vec![
                 "It is the time from when an element was known until every read has it.".into(),
                 format!("The slowest were {}.", slowest.collect::<Vec<_>>().join(", ")),
             ],
-            operations: vec![],
-            cycle: vec![],
-            outage: None,
-        }
+        )
     }
 }
 

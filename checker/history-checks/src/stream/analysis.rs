@@ -152,13 +152,14 @@ impl<'a> Analysis<'a> {
         shown: &[u32],
     ) -> Violation {
         let shown = shown.iter().map(|place| self.view(*place)).collect();
-        let found = violation(self.view(culprit), fingerprint, summary, steps, shown);
+        let mut found = violation(self.view(culprit), fingerprint, summary, steps, shown);
         let key = &self.logs.keys.names[log as usize];
         if found.key.is_some() || key.is_empty() {
             return found;
         }
         // The steps of a transaction have keys of their own.
-        Violation { summary: at_key(key) + &found.summary, key: Some(key.clone()), ..found }
+        found.summary.insert_str(0, &at_key(key));
+        found.on_key(key.clone())
     }
 
     /// Returns the operation that ended last.

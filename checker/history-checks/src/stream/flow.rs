@@ -158,15 +158,12 @@ impl Analysis<'_> {
         shown.sort_unstable();
         shown.dedup();
         let index = |place: u32| shown.partition_point(|other| *other < place);
-        let report =
-            |(from, to, label)| DependencyReport { from: index(from), to: index(to), label };
+        let report = |(from, to, label)| DependencyReport::new(index(from), index(to), label);
         let cycle = edges.into_iter().map(report).collect();
         let fingerprint = fingerprint!("{CYCLE} a transaction committed before itself");
         let summary = format!("{CYCLE} (G1c): a transaction committed before itself");
-        Violation {
-            cycle,
-            ..self.violation(log(&last), self.last(&shown), fingerprint, &summary, steps, &shown)
-        }
+        self.violation(log(&last), self.last(&shown), fingerprint, &summary, steps, &shown)
+            .with_cycle(cycle)
     }
 }
 

@@ -35,7 +35,7 @@ mod unplaced;
 
 use checker_base::history::{History, Outcome};
 use checker_base::options::StreamOptions;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::report::findings::Findings;
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
@@ -49,19 +49,13 @@ use self::steps::Hints;
 /// Name of the check.
 pub const NAME: &str = "stream";
 
-/// Checks every log of a history. If `linearizable`, a poll returns everything that was
-/// acknowledged before it began, and later sends have greater offsets.
-pub fn check(history: &History, linearizable: bool) -> Report {
-    check_with(history, &StreamOptions { linearizable, ..StreamOptions::default() })
-}
-
-/// Like [`check`], with all options.
-pub fn check_with(history: &History, options: &StreamOptions) -> Report {
+/// Checks every log of a history.
+pub fn check(history: &History, options: &StreamOptions) -> CheckReport {
     report(history, *options, true, Hints::Ignored)
 }
 
 /// Checks a history that is still being recorded. What no consumer has polled may still be polled.
-pub fn check_so_far(history: &History, options: StreamOptions) -> Report {
+pub fn check_so_far(history: &History, options: StreamOptions) -> CheckReport {
     report(history, options, false, Hints::Ignored)
 }
 
@@ -74,7 +68,12 @@ fn depends_on_hints(history: &History, options: StreamOptions) -> bool {
 /// Checks a history, first with only the certain matches of entries and sends. A violation must
 /// follow from those alone. A pass needs a send for every entry, so it may take a second analysis
 /// that guesses. A violation in that one only makes the verdict unknown.
-fn report(history: &History, options: StreamOptions, is_complete: bool, hints: Hints) -> Report {
+fn report(
+    history: &History,
+    options: StreamOptions,
+    is_complete: bool,
+    hints: Hints,
+) -> CheckReport {
     let logs = Logs::of(history, has_revisions(history, is_complete), hints);
     let analyze = |guesses| {
         let rules = Rules { at_least_once: options.at_least_once, guesses };
@@ -106,7 +105,7 @@ fn has_revisions(history: &History, is_complete: bool) -> bool {
     has("watch") || may_still_watch
 }
 
-/// The kinds of violations, with the names of their metrics.
+/// The kinds of violations, with the names of their figures.
 const KINDS: [(&str, &str); 13] = [
     ("lost write", "lost"),
     ("duplicate", "duplicate"),
@@ -125,7 +124,7 @@ const KINDS: [(&str, &str); 13] = [
 
 impl Analysis<'_> {
     /// Applies all rules. A `doubt` turns a pass into an unknown verdict.
-    fn report(&self, doubt: Option<String>) -> Report {
+    fn report(&self, doubt: Option<String>) -> CheckReport {
         let mut findings = Findings::default();
         let mut doubts: Vec<_> = doubt.into_iter().chain(self.logs.doubts.clone()).collect();
         self.check_offsets(&mut findings);
@@ -161,7 +160,7 @@ impl Analysis<'_> {
         mut doubts: Vec<String>,
         unseen: usize,
         lost: usize,
-    ) -> Report {
+    ) -> CheckReport {
         let Logs { sends, entries, keys, .. } = self.logs;
         let outcomes = sends.iter().map(|send| self.operation(send.place).outcome);
         let acknowledged = outcomes.filter(|outcome| *outcome == Outcome::Ok).count();
@@ -188,8 +187,8 @@ impl Analysis<'_> {
         ];
         let found = KINDS.map(|(kind, name)| (name, findings.count(kind)));
         let lost = if lost > 0 { Some(("lost_acknowledged", lost)) } else { None };
-        let metrics = counts.into_iter().chain(found).chain(lost);
-        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count))).collect();
-        findings.report(NAME, scope, &doubts, metrics)
+        let figures = counts.into_iter().chain(found).chain(lost);
+        let figures = figures.map(|(name, count)| (name.to_string(), json!(count))).collect();
+        findings.report(NAME, scope, &doubts, figures)
     }
 }

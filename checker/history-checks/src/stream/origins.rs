@@ -45,7 +45,7 @@ impl Analysis<'_> {
             return;
         }
 
-        // Report each value once, at the entry that was known first.
+        // CheckReport each value once, at the entry that was known first.
         let value = |entry: &u32| (entries[*entry].log, entries[*entry].value);
         unsent.sort_by_key(|entry| (value(entry), self.known(*entry)));
         unsent.dedup_by_key(|entry| value(entry));

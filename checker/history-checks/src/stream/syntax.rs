@@ -1,7 +1,7 @@
 //! How the lines of a history are read as operations of a stream.
 
 use checker_base::history::{Completion, History, Recorded, ValueId, Values};
-use checker_base::options::CheckOptions;
+use checker_base::options::Options;
 use checker_base::text::describe_value;
 
 use super::offset::Offset;
@@ -30,7 +30,7 @@ pub const SYNTAX: Syntax = Syntax {
 const OFFSETS: &str =
     "an offset must be an integer (possibly in a string) or an ID such as \"1700-0\"";
 
-fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
+fn validate(history: &History, options: &Options) -> Result<(), String> {
     let problem = unreadable(history)
         .or_else(|| unclear::several_logs(history))
         .or_else(|| unclear::values_in_parts(history))
@@ -50,7 +50,7 @@ fn unreadable(history: &History) -> Option<Problem> {
 }
 
 /// Returns the first value that may be an offset, if the verdict depends on whether it is one.
-fn decisive_hint(history: &History, options: &CheckOptions) -> Option<Problem> {
+fn decisive_hint(history: &History, options: &Options) -> Option<Problem> {
     let hint = first_hint(history)?;
     let is_decisive = super::depends_on_hints(history, options.stream());
     is_decisive.then_some(hint)

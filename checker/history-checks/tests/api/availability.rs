@@ -1,8 +1,9 @@
 //! Availability: how long a client waited, and how soon after a fault something succeeded.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 
 use super::support::{check_unknown, check_valid, done, history, is_invalid, metric, read};
 
@@ -21,8 +22,10 @@ fn outage() -> String {
 }
 
 fn check(gap: Option<u64>, recovery: Option<u64>) -> CheckReport {
-    let options = Options { gap_max: gap, recovery_max: recovery, ..Options::default() };
-    properties::check(&history(&outage()), Model::Availability, &options)
+    let mut options = Options::default();
+    options.gap_max = gap;
+    options.recovery_max = recovery;
+    checker::check_with(&history(&outage()), Model::Availability, &options)
 }
 
 #[test]
@@ -52,8 +55,9 @@ fn limits_fail_where_they_are_exceeded() {
 #[test]
 fn fraction_of_successes_is_limited() {
     let check = |least| {
-        let options = Options { success_share_min: Some(least), ..Options::default() };
-        properties::check(&history(&outage()), Model::Availability, &options)
+        let mut options = Options::default();
+        options.success_share_min = Some(least);
+        checker::check_with(&history(&outage()), Model::Availability, &options)
     };
     // Three of five operations succeed.
     assert_eq!(check(0.6).verdict, Verdict::Valid);
@@ -64,8 +68,9 @@ fn fraction_of_successes_is_limited() {
 #[test]
 fn final_reads_do_not_raise_the_fraction_of_successes() {
     let text = outage() + r#"nemesis x phase {"phase":"final-reads"};"# + &read(1, "2").repeat(5);
-    let options = Options { success_share_min: Some(0.7), ..Options::default() };
-    let report = properties::check(&history(&text), Model::Availability, &options);
+    let mut options = Options::default();
+    options.success_share_min = Some(0.7);
+    let report = checker::check_with(&history(&text), Model::Availability, &options);
     is_invalid(&report, "3 of 5 operations succeeded", &["1 read fail", "2 read info"]);
 }
 
@@ -87,8 +92,9 @@ fn without_a_success_nothing_is_proved() {
     check_unknown(Model::Availability, "", "no operation succeeded");
     check_unknown(Model::Availability, "1 invoke read; 1 fail read", "no operation succeeded");
     let cut = outage().split("3 invoke").next().unwrap().to_string();
-    let options = Options { recovery_max: Some(MILLISECOND), ..Options::default() };
-    let evaluate = |text: &str| properties::check(&history(text), Model::Availability, &options);
+    let mut options = Options::default();
+    options.recovery_max = Some(MILLISECOND);
+    let evaluate = |text: &str| checker::check_with(&history(text), Model::Availability, &options);
     let report = evaluate(&cut);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("no operation began after f1"), "{}", report.detail);

@@ -1,7 +1,7 @@
 //! Accounts: transfers keep the total, and no balance falls below zero.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::support::{check_invalid, check_unknown, check_valid, done, history, is_invalid, read};
@@ -50,11 +50,14 @@ fn each_kind_of_error_is_named_with_its_read() {
 #[test]
 fn what_is_expected_is_compared() {
     let history = history(&read(1, r#"{"a":11,"b":-1}"#));
-    let options = Options { negative_balances: true, total: Some(10), ..Options::default() };
-    let evaluate = |options| properties::check(&history, Model::Bank, &options);
+    let mut options = Options::default();
+    options.negative_balances = true;
+    options.total = Some(10);
+    let evaluate = |options| checker::check_with(&history, Model::Bank, &options);
     assert_eq!(evaluate(options.clone()).verdict, Verdict::Valid);
     let culprits = [r#"1 read -> {"a":11,"b":-1} ok"#];
-    let report = evaluate(Options { total: Some(12), ..options });
+    options.total = Some(12);
+    let report = evaluate(options);
     is_invalid(&report, "read a total of 10, not 12", &culprits);
 }
 

@@ -1,9 +1,10 @@
 //! Reads that may be old, but not too old.
 
+use checker::Options;
 use checker::analysis::{Settings, analyze};
 use checker::models::Model;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 
 use super::support::read;
 use super::support::{
@@ -16,12 +17,10 @@ fn write(process: u64, value: u64) -> String {
 
 /// Checks with limits: so many milliseconds, which are events, and so many writes.
 fn evaluate(text: &str, time: Option<u64>, versions: Option<u64>) -> CheckReport {
-    let options = Options {
-        staleness_max: time.map(|time| time * 1_000_000),
-        versions_behind_max: versions,
-        ..Options::default()
-    };
-    properties::check(&history(text), Model::BoundedStaleness, &options)
+    let mut options = Options::default();
+    options.staleness_max = time.map(|time| time * 1_000_000);
+    options.versions_behind_max = versions;
+    checker::check_with(&history(text), Model::BoundedStaleness, &options)
 }
 
 #[test]
@@ -148,26 +147,26 @@ fn cas_replaces_only_the_latest_value() {
 #[test]
 fn register_with_an_initial_value_never_was_null() {
     let mut settings = Settings::default();
-    settings.base.model = Some(Model::BoundedStaleness);
+    settings.model = Some(Model::BoundedStaleness);
     settings.options = r#"{"staleness_max":1000,"initial":{"all":5}}"#.parse().unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "client,op,value,start_ms,end_ms\n0,read,,0,1\n").unwrap();
-    let report = &analyze(file.path(), &settings).unwrap().judged.judgement.checks[0];
+    let report = &analyze(file.path(), &settings).unwrap().judgement.checks[0];
     assert_eq!(report.violations[0].summary, "a read returned null, which nobody had written");
 }
 
 #[test]
 fn keys_that_remain_at_the_time_limit_are_unknown() {
     let mut settings = Settings::default();
-    settings.base.model = Some(Model::BoundedStaleness);
+    settings.model = Some(Model::BoundedStaleness);
     settings.options = r#"{"staleness_max":1000}"#.parse().unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();
     let text = "client,op,key,value,start_ms,end_ms\n0,write,x,1,0,1\n0,read,x,1,2,3\n\
                 0,write,y,1,4,5\n0,read,y,1,6,7\n";
     std::fs::write(file.path(), text).unwrap();
-    let check = |it: &Settings| analyze(file.path(), it).unwrap().judged.judgement.checks.remove(0);
+    let check = |it: &Settings| analyze(file.path(), it).unwrap().judgement.checks.remove(0);
     assert_eq!(check(&settings).verdict, Verdict::Valid);
-    settings.base.limits.time = std::time::Duration::ZERO;
+    settings.limits.time = std::time::Duration::ZERO;
     let report = check(&settings);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("raise --time-limit (and 1 doubt"), "{}", report.detail);

@@ -1,8 +1,8 @@
 //! Small random histories, checked by the definitions word for word.
 
+use checker::Options;
 use checker::history::{History, Outcome, View};
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 use serde_json::Value;
 
@@ -107,7 +107,7 @@ fn sets_are_checked_as_they_are_defined() {
             },
         );
         let history = history(&text);
-        let report = properties::check(&history, Model::SetFull, &Options::default());
+        let report = checker::check_with(&history, Model::SetFull, &Options::default());
         if report.figures.is_empty() || history.operations().is_empty() {
             continue;
         }
@@ -133,7 +133,7 @@ fn counters_are_checked_as_they_are_defined() {
             |numbers, f, value| if f == "add" { value.to_string() } else { amount(numbers) },
         );
         let history = history(&text);
-        let report = properties::check(&history, Model::CounterBounds, &Options::default());
+        let report = checker::check_with(&history, Model::CounterBounds, &Options::default());
         let wrong = history.views().filter(|view| ok(view, "read")).filter(|read| {
             let adds = history.views().filter(|a| a.f() == "add" && a.outcome() != Outcome::Fail);
             let mut lower = 0;
@@ -198,7 +198,7 @@ fn identifiers_are_checked_as_they_are_defined() {
             ids.iter().filter(before).any(|earlier| id(earlier) >= id(later))
         };
         let expected = ids.iter().filter(is_wrong).count() as i64;
-        let report = properties::check(&history, Model::MonotonicIds, &Options::default());
+        let report = checker::check_with(&history, Model::MonotonicIds, &Options::default());
         assert_eq!(metric(&report, "not_grown"), expected, "{text}\n{report:#?}");
         wrong += expected;
     }
@@ -265,7 +265,7 @@ fn old_reads_are_checked_as_they_are_defined() {
             expected[1] = expected[1].max(age * 1_000_000);
             expected[2] = expected[2].max(missed);
         }
-        let report = properties::check(&history, Model::BoundedStaleness, &Options::default());
+        let report = checker::check_with(&history, Model::BoundedStaleness, &Options::default());
         let oldest = report.figures["staleness_ns"]["max"].as_i64().unwrap_or(0);
         let found = [metric(&report, "stale"), oldest, metric(&report, "versions_behind_max")];
         assert_eq!(found, expected, "{text}\n{report:#?}");

@@ -1,10 +1,11 @@
 //! A message broker: what was published comes, and comes again until a consumer acknowledges it.
 
+use checker::Options;
 use checker::analysis::{Settings, analyze};
+use checker::history_checks::delivery::Guarantee;
 use checker::models::Model;
-use checker::properties::delivery::Guarantee;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
 use super::support::{
@@ -28,9 +29,10 @@ fn ack(process: u64, delivery: &str) -> String {
 
 /// Checks a broker that delivers again within 5 ms, which is five events.
 fn evaluate(guarantee: Guarantee, text: &str) -> CheckReport {
-    let options =
-        Options { delivery: guarantee, redelivers_within: Some(5 * MS), ..Options::default() };
-    properties::check(&history(text), Model::Delivery, &options)
+    let mut options = Options::default();
+    options.delivery = Some(guarantee);
+    options.redelivers_within = Some(5 * MS);
+    checker::check_with(&history(text), Model::Delivery, &options)
 }
 
 #[test]
@@ -210,11 +212,11 @@ fn of_lines(guarantee: &str, lines: &str) -> Result<CheckReport, String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), lines).unwrap();
     let mut settings = Settings::default();
-    settings.base.model = Some(Model::Delivery);
+    settings.model = Some(Model::Delivery);
     let options = json!({"delivery": guarantee, "redelivers_within": 100 * MS});
     settings.options = options.to_string().parse().unwrap();
     let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
-    Ok(analysis.judged.judgement.checks[0].clone())
+    Ok(analysis.judgement.checks[0].clone())
 }
 
 /// Expects `valid`, or these words in the first violation, in the doubt or in the error.

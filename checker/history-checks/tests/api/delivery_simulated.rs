@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use checker::Options;
+use checker::history_checks::delivery::Guarantee;
 use checker::models::Model;
-use checker::properties::delivery::Guarantee;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::by_definition::{Random, cases};
@@ -231,15 +231,13 @@ fn run(seed: u64, mistake: Mistake) -> Run {
 
 /// Checks runs of a broker with a bug. Returns how often it was seen.
 fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
-    let options = Options {
-        delivery: guarantee,
-        redelivers_within: Some(HOLD * 1_000_000),
-        ..Options::default()
-    };
+    let mut options = Options::default();
+    options.delivery = Some(guarantee);
+    options.redelivers_within = Some(HOLD * 1_000_000);
     let mut seen = 0;
     for seed in 1..=cases() {
         let run = run(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15), mistake);
-        let report = properties::check(&history(&run.text), Model::Delivery, &options);
+        let report = checker::check_with(&history(&run.text), Model::Delivery, &options);
         let missing = |is_delivered| {
             let of = |(place, known): (&Place, &Known)| {
                 *place == Place::Gone

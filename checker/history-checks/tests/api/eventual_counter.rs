@@ -1,7 +1,7 @@
 //! Eventually consistent counters: what each node returns in the end.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, history, read};
@@ -78,8 +78,9 @@ fn slow_host_exempts_a_node_that_is_behind() {
             r#"nemesis info host-noise {{"from":0,"to":8000000000,"phase":"final-reads","scheduling":{spread},"fsync":{spread}}};"#
         );
         let text = add(1, 3) + "later;" + &noise + &read(2, "0");
-        let options = Options { slow_host: Some(125_000_000), ..Options::default() };
-        properties::check(&history(&text), Model::EventualCounter, &options).verdict
+        let mut options = Options::default();
+        options.slow_host = Some(125_000_000);
+        checker::check_with(&history(&text), Model::EventualCounter, &options).verdict
     };
     assert_eq!([verdict(1), verdict(900_000_000)], [Verdict::Invalid, Verdict::Unknown]);
 }

@@ -1,16 +1,18 @@
 //! Latency: quantiles, and limits to them.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 
 use super::support::{check_unknown, check_valid, done, history, is_invalid, read};
 
 fn check(text: &str, limit: u64) -> CheckReport {
     let limits = [("max".to_string(), limit)].into();
     let latency_max = [("read".to_string(), limits)].into();
-    let options = Options { latency_max, ..Options::default() };
-    properties::check(&history(text), Model::Latency, &options)
+    let mut options = Options::default();
+    options.latency_max = latency_max;
+    checker::check_with(&history(text), Model::Latency, &options)
 }
 
 #[test]
@@ -33,8 +35,9 @@ fn without_a_success_nothing_is_proved() {
     assert!(report.detail.contains("no read succeeded"), "{}", report.detail);
     let limits = [("p42".to_string(), 1)].into();
     let latency_max = [("read".to_string(), limits)].into();
-    let options = Options { latency_max, ..Options::default() };
-    let report = properties::check(&history(&read(1, "1")), Model::Latency, &options);
+    let mut options = Options::default();
+    options.latency_max = latency_max;
+    let report = checker::check_with(&history(&read(1, "1")), Model::Latency, &options);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("there is no quantile `p42`"), "{}", report.detail);
 }

@@ -2,18 +2,20 @@
 
 use std::time::Duration;
 
+use checker::Options;
 use checker::analysis::{Settings, analyze};
 use checker::models::Model;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 
 use super::support::{check_unknown, done, history, is_invalid, metric};
 
 /// Checks leases of so many milliseconds, which are events, with a drift of one.
 fn evaluate(ttl: u64, text: &str) -> CheckReport {
-    let options =
-        Options { ttl: Some(ttl * 1_000_000), drift: Some(1_000_000), ..Options::default() };
-    properties::check(&history(text), Model::Lease, &options)
+    let mut options = Options::default();
+    options.ttl = Some(ttl * 1_000_000);
+    options.drift = Some(1_000_000);
+    checker::check_with(&history(text), Model::Lease, &options)
 }
 
 fn check_valid(ttl: u64, text: &str) -> CheckReport {
@@ -253,9 +255,9 @@ fn report_lines(mut settings: Settings, operations: &[&str]) -> Result<CheckRepo
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    settings.base.model = Some(Model::Lease);
+    settings.model = Some(Model::Lease);
     let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
-    Ok(analysis.judged.judgement.checks[0].clone())
+    Ok(analysis.judgement.checks[0].clone())
 }
 
 const TEN_SECONDS: &str = r#"{"ttl":10000000000}"#;
@@ -388,8 +390,8 @@ fn search_ends_at_the_limits_of_the_check() {
     let check = |time, memory_bytes, operations: &[&str]| {
         let mut settings = Settings::default();
         settings.options = TEN_SECONDS.parse().unwrap();
-        settings.base.limits.time = time;
-        settings.base.limits.memory_bytes = memory_bytes;
+        settings.limits.time = time;
+        settings.limits.memory_bytes = memory_bytes;
         report_lines(settings, operations).unwrap()
     };
     let turns: Vec<_> = (0..300).map(|turn| format!("{} lock {turn} true", 20 * turn)).collect();
@@ -498,8 +500,8 @@ fn output_true_is_a_success_where_null_may_be_a_refusal() {
         std::fs::write(file.path(), [line(1, "7"), line(2, output)].join("\n")).unwrap();
         let mut settings = Settings::default();
         settings.options = TEN_SECONDS.parse().unwrap();
-        settings.base.model = Some(Model::Lease);
-        analyze(file.path(), &settings).unwrap().judged.judgement.checks[0].verdict
+        settings.model = Some(Model::Lease);
+        analyze(file.path(), &settings).unwrap().judgement.checks[0].verdict
     };
     assert_eq!([check("true"), check("null")], [Verdict::Invalid, Verdict::Unknown]);
 }

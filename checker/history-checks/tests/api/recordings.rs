@@ -1,9 +1,9 @@
 //! Redis with Sentinel, its primary isolated, recorded elsewhere: acknowledged adds are lost unless
 //! the client waits for a replica. Not part of a public clone.
 
+use checker::Options;
 use checker::history::History;
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 use test_support::shared_data;
 
@@ -16,7 +16,7 @@ fn histories_of_redis_get_their_known_verdicts() {
         [("default.invalid", Verdict::Invalid, 544), ("wait.valid", Verdict::Valid, 0)]
     {
         let history = History::read(&directory.join(format!("redis-set-{name}.jsonl"))).unwrap();
-        let report = properties::check(&history, Model::SetFull, &Options::default());
+        let report = checker::check_with(&history, Model::SetFull, &Options::default());
         assert_eq!((report.verdict, metric(&report, "lost")), (verdict, lost), "{name}");
     }
 }

@@ -1,7 +1,7 @@
 //! A set that is read as a whole: elements that are lost, stale, twice there or from nowhere.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::support::{
@@ -50,8 +50,9 @@ fn an_element_that_reappears_is_stale_and_a_violation_where_reads_are_linearizab
     let report = check_valid(Model::SetFull, &text);
     assert_eq!(metric(&report, "stale"), 1);
     assert_eq!(report.figures["stable_latency_ns"]["max"], 1_000_000);
-    let options = Options { linearizable: true, ..Options::default() };
-    let report = properties::check(&history(&text), Model::SetFull, &options);
+    let mut options = Options::default();
+    options.linearizable = true;
+    let report = checker::check_with(&history(&text), Model::SetFull, &options);
     let culprits = ["1 add 7 ok", "2 read -> [] ok", "3 read -> [7] ok"];
     is_invalid(&report, "a stale read lacks element 7", &culprits);
     // It was seen by a read that ended after the one that lacks it: it may have reappeared.
@@ -61,9 +62,14 @@ fn an_element_that_reappears_is_stale_and_a_violation_where_reads_are_linearizab
 
 #[test]
 fn eventually_every_node_has_every_element() {
-    let check =
-        |text: &str, options: Options| properties::check(&history(text), Model::SetFull, &options);
-    let eventual = || Options { eventual: true, ..Options::default() };
+    let check = |text: &str, options: Options| {
+        checker::check_with(&history(text), Model::SetFull, &options)
+    };
+    let eventual = || {
+        let mut options = Options::default();
+        options.eventual = Some(true);
+        options
+    };
     // Node 3 had it, lacks it in the end, and node 2 has it: without the option that is stale.
     let description = add(1, 7) + &add(1, 8) + &read(3, "[7,8]") + &read(3, "[8]");
     let text = description.clone() + "later;" + &read(3, "[8]") + &read(2, "[7,8]");
@@ -91,8 +97,10 @@ fn stable_latency_has_limits() {
     let text = add(1, 7) + &add(1, 8) + &read(3, "[8]") + &read(3, "[7,8]");
     let check = |name: &str, limit: u64| {
         let stable_latency_max = [(name.to_string(), limit)].into();
-        let options = Options { eventual: true, stable_latency_max, ..Options::default() };
-        properties::check(&history(&text), Model::SetFull, &options)
+        let mut options = Options::default();
+        options.eventual = Some(true);
+        options.stable_latency_max = stable_latency_max;
+        checker::check_with(&history(&text), Model::SetFull, &options)
     };
     for (name, limit) in [("p50", 0), ("max", 3_000_000)] {
         assert_eq!(check(name, limit).verdict, Verdict::Valid, "{name}");

@@ -1,8 +1,8 @@
 //! Small random histories of simulated systems. A correct system never fails the check, and a
 //! faulty one sometimes does.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::by_definition::{Random, cases};
@@ -84,7 +84,7 @@ fn detected(model: Model, options: &Options, mut record: impl FnMut(&mut Random)
     let mut random = Random(0x2545_f491_4f6c_dd1d);
     let is_invalid = |_: &u64| {
         let text = record(&mut random);
-        let report = properties::check(&history(&text), model, options);
+        let report = checker::check_with(&history(&text), model, options);
         report.verdict == Verdict::Invalid
     };
     (0..cases()).filter(is_invalid).count() as u64
@@ -115,7 +115,9 @@ fn leases(random: &mut Random, length: u64) -> String {
 #[test]
 fn leases_fail_only_a_server_that_ends_them_early() {
     let ttl = 24_000_000;
-    let options = Options { ttl: Some(ttl), drift: Some(0), ..Options::default() };
+    let mut options = Options::default();
+    options.ttl = Some(ttl);
+    options.drift = Some(0);
     let detected = |length| detected(Model::Lease, &options, |random| leases(random, length));
     assert_eq!(detected(24), 0);
     assert!(detected(12) > cases() / 20);
@@ -141,13 +143,14 @@ fn replicas(random: &mut Random, lag: u64) -> String {
 
 #[test]
 fn old_reads_fail_only_replicas_that_lag_too_much() {
-    let options = Options { staleness_max: Some(20_000_000), ..Options::default() };
+    let mut options = Options::default();
+    options.staleness_max = Some(20_000_000);
     let detected =
         |lag| detected(Model::BoundedStaleness, &options, |random| replicas(random, lag));
     assert_eq!(detected(20), 0);
     assert!(detected(60) > cases() / 20);
     let mut random = Random(7);
-    let report = properties::check(
+    let report = checker::check_with(
         &history(&replicas(&mut random, 0)),
         Model::BoundedStaleness,
         &Options::default(),

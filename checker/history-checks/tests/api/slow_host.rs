@@ -1,7 +1,7 @@
 //! A slow host at the end of a run exempts a missed deadline, and nothing else.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::{self, Options};
 use checker::verdict::Verdict::{self, Invalid, Unknown};
 
 use super::support::history;
@@ -18,8 +18,11 @@ fn verdicts(model: Model, text: &str) -> [Verdict; 2] {
         let slow_host = Some(125_000_000);
 let redelivers_within = Some(5_000_000);
         let latency_max = [("read".into(), [("max".into(), 1)].into())].into();
-        let options = Options { slow_host, redelivers_within, latency_max, ..Options::default() };
-        properties::check(&history(&text), model, &options).verdict
+let mut options = Options::default();
+options.slow_host = slow_host;
+options.redelivers_within = redelivers_within;
+options.latency_max = latency_max;
+        checker::check_with(&history(&text), model, &options).verdict
     })
 }
 

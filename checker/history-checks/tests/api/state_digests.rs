@@ -2,7 +2,8 @@
 
 use checker::history::History;
 use checker::models::Model;
-use checker::properties::state_digests;
+use checker::run_checks::state_digests;
+use checker::timeline::host::Host;
 use checker::trace::{Event, Hash, Line, Trace};
 use checker::verdict::Verdict;
 
@@ -86,7 +87,9 @@ fn trace(node: &str, digests: &[(u64, u64)]) -> Trace {
 
 #[test]
 fn digests_of_traces_and_of_the_history_are_compared() {
-    let evaluate = |history: &History, traces: &[Trace]| state_digests::check(history, traces);
+    let evaluate = |history: &History, traces: &[Trace]| {
+        state_digests::check(history, traces, &Host::of(history, None))
+    };
     let none = History::default();
     let n1 = trace("n1", &[(64, 0xaa), (128, 0xbb)]);
     let alike = evaluate(&none, &[n1.clone(), trace("n2", &[(64, 0xaa)])]);

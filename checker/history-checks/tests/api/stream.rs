@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use checker::Options;
 use checker::analysis::{Settings, analyze};
 use checker::history::{History, Tuples};
 use checker::models::Model;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 
 use super::support::{
     check_invalid, check_unknown, check_valid, done, evaluate, history, is_invalid, metric,
@@ -97,7 +98,7 @@ fn offset_and_value_belong_together() {
     let report = evaluate(Model::Stream, &(text + &other));
     assert_eq!(metric(&report, "inconsistent_offsets"), 1);
     let found = report.violations.iter().find(|found| found.summary.contains("inconsistent"));
-    let found = CheckReport { violations: found.into_iter().cloned().collect(), ..report.clone() };
+    let found = CheckReport::invalid(&report.name, "", found.into_iter().cloned().collect());
     is_invalid(&found, "inconsistent offset: 10 and 11 at offset 3", &culprits);
     let text = send(1, 10, 3) + &poll(3, "0", "[[3,10],[4,10]]");
     let culprits = ["1 send [3,10] ok", "3 poll -> [[3,10],[4,10]] ok"];
@@ -155,8 +156,9 @@ fn offsets_of_a_producer_grow() {
 }
 
 fn linearizable(text: &str) -> CheckReport {
-    let options = Options { linearizable: true, ..Options::default() };
-    properties::check(&history(text), Model::Stream, &options)
+    let mut options = Options::default();
+    options.linearizable = true;
+    checker::check_with(&history(text), Model::Stream, &options)
 }
 
 #[test]
@@ -174,10 +176,10 @@ fn of_file(text: &str, options: &str) -> Result<CheckReport, String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
     let mut settings = Settings::default();
-    settings.base.model = Some(Model::Stream);
+    settings.model = Some(Model::Stream);
     settings.options = options.parse().unwrap();
     let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
-    Ok(analysis.judged.judgement.checks[0].clone())
+    Ok(analysis.judgement.checks[0].clone())
 }
 
 /// Writes events `process type f value` in EDN. Other fields may follow the value.

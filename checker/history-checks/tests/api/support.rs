@@ -1,9 +1,10 @@
 //! Histories in few words, and what is expected of their checks.
 
+use checker::Options;
 use checker::history::History;
 use checker::models::Model;
-use checker::properties::{self, Options};
-use checker::verdict::{CheckReport, Verdict, Violation};
+use checker::report::{CheckReport, Violation};
+use checker::verdict::Verdict;
 
 /// A history from events `process type f value [key]`, values as JSON without blanks, separated by
 /// `;` or line ends. One event a millisecond; process 1 asks node n1, and so on.
@@ -61,7 +62,7 @@ fn nemesis(line: &mut serde_json::Value, kind: &str, node: Option<&str>) {
 }
 
 pub(super) fn evaluate(model: Model, text: &str) -> CheckReport {
-    properties::check(&history(text), model, &Options::default())
+    checker::check_with(&history(text), model, &Options::default())
 }
 
 pub(super) fn check_valid(model: Model, text: &str) -> CheckReport {

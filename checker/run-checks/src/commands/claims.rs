@@ -71,16 +71,9 @@ impl Suite<'_> {
         }
         let id = execution.map(|it| it.id);
         let operation = id.and_then(|id| self.history.views().find(|it| it.value() == id));
-        Violation {
-            fingerprint,
-            summary: format!("{summary} at {}", seconds(time)),
-            time: Some(time),
-            key: None,
-            explanation,
-            operations: evidence(Vec::from_iter(operation)),
-            cycle: Vec::new(),
-            outage: None,
-        }
+        Violation::new(fingerprint, format!("{summary} at {}", seconds(time)), explanation)
+            .at(time)
+            .with_operations(evidence(Vec::from_iter(operation)))
     }
 
     /// Says which commands were killed up to a time, the latest first.

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use checker_base::sort::SharedSort;
 use checker_base::text::printable;
 
 use super::{Execution, counted};
@@ -23,7 +22,7 @@ pub(super) fn distinct_errors<'a>(
         *count += 1;
     }
     let mut groups = Vec::from_iter(groups.into_values());
-    groups.shared_sort_by_key(|(count, _)| Reverse(*count));
+    groups.sort_by_key(|(count, _)| Reverse(*count));
     let others = groups.len().saturating_sub(count_max);
     let listed = groups.iter().take(count_max).map(|(count, error)| format!("{count} × {error}"));
     let mut lines: Vec<_> = listed.collect();

@@ -21,7 +21,7 @@ mod work;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{History, Stage};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::report::findings::Findings;
 use checker_base::text::{counted, printable};
 use checker_base::verdict::Verdict;
@@ -55,16 +55,16 @@ const NAMED_MAX: usize = 3;
 const ALLOWED_MAX: usize = 8;
 
 /// Returns for each assertion that a run should reach whether it did, by its message.
-pub fn reached(checks: &[Report]) -> BTreeMap<String, bool> {
+pub fn reached(checks: &[CheckReport]) -> BTreeMap<String, bool> {
     let report = checks.iter().find(|check| check.name == NAME);
-    let metric = report.and_then(|report| report.metrics.get("reached").cloned());
+    let metric = report.and_then(|report| report.figures.get("reached").cloned());
     metric.and_then(|metric| serde_json::from_value(metric).ok()).unwrap_or_default()
 }
 
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     match Suite::read(history) {
         Ok(suite) => suite.report(),
-        Err(why) => Report::new(NAME, Verdict::Unknown, why),
+        Err(why) => CheckReport::new(NAME, Verdict::Unknown, why),
     }
 }
 
@@ -136,7 +136,7 @@ impl<'a> Suite<'a> {
         })
     }
 
-    fn report(&self) -> Report {
+    fn report(&self) -> CheckReport {
         let mut findings = Findings::default();
         let mut withheld = Vec::new();
         self.check_assertions(&mut findings, &mut withheld);
@@ -145,9 +145,9 @@ impl<'a> Suite<'a> {
         let mut reasons = Vec::from_iter(withheld.iter().map(Withheld::reason));
 
         let reached = self.reached();
-        let mut metrics = BTreeMap::new();
-        metrics.insert("executions".into(), json!(self.executions.len()));
-        metrics.insert("reached".into(), json!(reached));
+        let mut figures = BTreeMap::new();
+        figures.insert("executions".into(), json!(self.executions.len()));
+        figures.insert("reached".into(), json!(reached));
         // The system may have caused a withheld failure after all. A final command without a
         // result may hide one too. A search must not pass after either.
         let has_possible_violation =
@@ -155,10 +155,10 @@ impl<'a> Suite<'a> {
         reasons.extend(self.missing_evidence());
         reasons.extend(self.unmet_requirement(&reached));
         if reasons.len() > 1 {
-            metrics.insert("reasons".into(), json!(reasons));
+            figures.insert("reasons".into(), json!(reasons));
         }
 
-        let mut report = findings.report(NAME, self.scope(&reached), &reasons, metrics);
+        let mut report = findings.report(NAME, self.scope(&reached), &reasons, figures);
         report.has_possible_violation = has_possible_violation;
         // A test that passes may have meant to stay with the former leader.
         if let Some(stale) = &self.stale_connections

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::warnings::warnings;
 
-fn report(outline: Value, steps: Value) -> Report {
+fn report(outline: Value, steps: Value) -> CheckReport {
     check(&history(outline, steps))
 }
 
@@ -49,7 +49,7 @@ fn passes(outline: Value, steps: Value) {
 
 #[track_caller]
 fn is_unknown(outline: Value, steps: Value, why: &str) {
-    let Report { verdict, detail, .. } = report(outline, steps);
+    let CheckReport { verdict, detail, .. } = report(outline, steps);
     assert!(verdict == Verdict::Unknown && detail.contains(why), "{verdict:?}: {detail}");
 }
 
@@ -134,7 +134,7 @@ fn singleton_must_work_until_the_last_fault_has_ended() {
 fn unreached_assertion_counts_only_if_it_is_required() {
     let seen = |message, state| json!(["assertion", { "message": message, "state": state }]);
     let run = json!([seen("a", "declared"), seen("b", "missed"), seen("a", "reached"), "heal", {}]);
-    assert_eq!(report(json!({}), run.clone()).metrics["reached"], json!({ "a": true, "b": false }));
+    assert_eq!(report(json!({}), run.clone()).figures["reached"], json!({ "a": true, "b": false }));
     passes(json!({ "required": ["a"] }), run.clone());
     is_unknown(json!({ "required": ["c"] }), run.clone(), "not reached: `c`");
     is_unknown(json!({ "requires_all": true }), run, "not reached: `b`");

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::History;
 use checker_base::nemesis::FaultLine;
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::trace::{Event, Line, Trace};
 use checker_base::verdict::Verdict;
@@ -17,7 +17,7 @@ use checker_timeline::symptoms::Processes;
 pub const NAME: &str = "disk-repairs";
 
 /// Checks a run. Returns None if no node repaired its disk.
-pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
+pub fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> {
     let repairs: Vec<_> = traces.iter().filter_map(|trace| Some((trace, repair(trace)?))).collect();
     if repairs.is_empty() {
         return None;
@@ -28,11 +28,11 @@ pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     });
     let violations: Vec<_> = uninvited.map(|(trace, line)| violation(trace, line)).collect();
     Some(match violations.first() {
-        Some(first) => Report::invalid(NAME, first.summary.clone(), violations),
+        Some(first) => CheckReport::invalid(NAME, first.summary.clone(), violations),
         None => {
             let detail =
                 format!("{} of disks that faults had damaged", counted(repairs.len(), "repair"));
-            Report::new(NAME, Verdict::Valid, detail)
+            CheckReport::new(NAME, Verdict::Valid, detail)
         }
     })
 }
@@ -59,18 +59,12 @@ fn damaged(history: &History) -> BTreeMap<&str, u64> {
 
 fn violation(trace: &Trace, line: &Line) -> Violation {
     let Trace { node, incarnation, .. } = trace;
-    Violation {
-        fingerprint: fingerprint!(
-            "{node} lacks entries of its log, and no fault had damaged its disk"
-        ),
-        summary: format!("{node} lacks entries of its log, and no fault had damaged its disk"),
-        time: Some(line.time),
-        key: None,
-        explanation: vec![format!("{node}.{incarnation} reported this at startup.")],
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+    Violation::new(
+        fingerprint!("{node} lacks entries of its log, and no fault had damaged its disk"),
+        format!("{node} lacks entries of its log, and no fault had damaged its disk"),
+        vec![format!("{node}.{incarnation} reported this at startup.")],
+    )
+    .at(line.time)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Reads served by followers. A workload that is to test them can demand a minimum number.
 
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 
@@ -10,7 +10,7 @@ pub const NAME: &str = "follower-reads";
 
 /// Compares the number of follower reads with the expected minimum. Nodes report theirs at the end
 /// of the run (nemesis lines `reads-served`).
-pub fn check(history: &History, expected: u64) -> Report {
+pub fn check(history: &History, expected: u64) -> CheckReport {
     let reports = history.nemesis().iter().filter(|event| event.f == "reads-served");
     let served: Vec<_> = reports.filter_map(|event| event.value["followed"].as_u64()).collect();
     let sum = served.iter().sum::<u64>();
@@ -20,7 +20,7 @@ pub fn check(history: &History, expected: u64) -> Report {
         counted(nodes, "node")
     );
     let verdict = if sum >= expected { Verdict::Valid } else { Verdict::Unknown };
-    Report::new(NAME, verdict, detail)
+    CheckReport::new(NAME, verdict, detail)
 }
 
 #[cfg(test)]

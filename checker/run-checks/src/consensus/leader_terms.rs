@@ -76,21 +76,17 @@ fn violation(earlier: Claim<'_>, later: Claim<'_>) -> Violation {
     } else {
         Some(format!("{node} started after that, so its voters had forgotten that term."))
     };
-    Violation {
-        fingerprint: fingerprint!("the term decreased"),
-        summary: format!(
+    Violation::new(
+        fingerprint!("the term decreased"),
+        format!(
             "the term decreased at {}: {node} led term {} after term {}",
             seconds(time),
             later.term,
             earlier.term
         ),
-        time: Some(time),
-        key: None,
-        explanation: [earlier.cite()].into_iter().chain(restart).chain([later.cite()]).collect(),
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+        [earlier.cite()].into_iter().chain(restart).chain([later.cite()]).collect(),
+    )
+    .at(time)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::text::counted;
 use checker_base::trace::{Event, Trace};
 use checker_base::verdict::Verdict;
@@ -12,14 +12,14 @@ use checker_base::verdict::Verdict;
 pub const NAME: &str = "split-votes";
 
 /// Compares the number of split votes with the expected minimum.
-pub fn check(traces: &[Trace], expected: u64) -> Report {
+pub fn check(traces: &[Trace], expected: u64) -> CheckReport {
     let seen = split_votes(traces);
     let detail = format!(
         "{} with several candidates and no leader, at least {expected} expected",
         counted(seen, "term")
     );
     let verdict = if seen as u64 >= expected { Verdict::Valid } else { Verdict::Unknown };
-    Report::new(NAME, verdict, detail)
+    CheckReport::new(NAME, verdict, detail)
 }
 
 fn split_votes<'a>(traces: &'a [Trace]) -> usize {

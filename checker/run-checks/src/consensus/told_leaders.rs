@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 
@@ -15,7 +15,7 @@ use super::leader_terms;
 use super::raft::election_safety;
 
 /// Checks a history.
-pub fn check(history: &History) -> Report {
+pub fn check(history: &History) -> CheckReport {
     let mut terms: BTreeMap<u64, BTreeMap<&str, &Event>> = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.f == "leader") {
         if let (Some(term), Some(node)) = (event.value["term"].as_u64(), event.node.as_deref()) {
@@ -28,18 +28,18 @@ pub fn check(history: &History) -> Report {
     violations.extend(leader_terms::first_decrease(history));
     let name = election_safety::NAME;
     if let Some(first) = violations.first() {
-        return Report::invalid(name, first.summary.clone(), violations);
+        return CheckReport::invalid(name, first.summary.clone(), violations);
     }
     if pairs == 0 {
         let detail = "no node reported leading a term";
-        return Report::new(name, Verdict::Unknown, detail);
+        return CheckReport::new(name, Verdict::Unknown, detail);
     }
     let detail = format!(
         "one leader in each of {}, as reported by the nodes ({} of term and leader)",
         counted(terms.len(), "term"),
         counted(pairs, "pair")
     );
-    Report::new(name, Verdict::Valid, detail)
+    CheckReport::new(name, Verdict::Valid, detail)
 }
 
 fn several(term: u64, leaders: &BTreeMap<&str, &Event>) -> Option<Violation> {
@@ -52,16 +52,14 @@ fn several(term: u64, leaders: &BTreeMap<&str, &Event>) -> Option<Violation> {
         let source = event.value["source"].as_str().unwrap_or("its status");
         format!("{node} reported this in {source}: line {} of the history.", event.index + 1)
     };
-    Some(Violation {
-        fingerprint: fingerprint!("{names} led term {N}"),
-        summary: format!("{names} led term {term}"),
-        time: leaders.values().map(|event| event.time).max(),
-        key: None,
-        explanation: leaders.iter().map(cite).collect(),
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    })
+    Some(
+        Violation::new(
+            fingerprint!("{names} led term {N}"),
+            format!("{names} led term {term}"),
+            leaders.iter().map(cite).collect(),
+        )
+        .at(leaders.values().map(|event| event.time).max()),
+    )
 }
 
 #[cfg(test)]

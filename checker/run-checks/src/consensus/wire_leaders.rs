@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::trace::{self, Trace};
 use checker_base::verdict::Verdict;
@@ -16,7 +16,7 @@ use checker_base::verdict::Verdict;
 pub const NAME: &str = "wire-leaders";
 
 /// Checks a run. Returns nothing if its messages were not observed.
-pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
+pub fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> {
     let mut terms: BTreeMap<u64, Vec<&Event>> = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.f == "wire-leader") {
         terms.entry(event.value["term"].as_u64()?).or_default().push(event);
@@ -41,11 +41,11 @@ pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
 
     if let Some(first) = violations.first() {
         let detail = first.summary.clone();
-        return Some(Report::invalid(NAME, detail, violations));
+        return Some(CheckReport::invalid(NAME, detail, violations));
     }
     let observed = counted(terms.len(), "term");
     let detail = format!("one leader in each of {observed} observed on the wire");
-    Some(Report::new(NAME, Verdict::Valid, detail))
+    Some(CheckReport::new(NAME, Verdict::Valid, detail))
 }
 
 /// The nodes that became leader by their own traces, with the term.
@@ -74,16 +74,14 @@ fn several(term: u64, leaders: &[&Event]) -> Option<Violation> {
         let line = leader.index + 1;
         explanation.push(format!("{} first did so in line {line} of the history.", name(leader)));
     }
-    Some(Violation {
-        fingerprint: fingerprint!("{names} sent messages as leaders of term {N}"),
-        summary: format!("{names} sent messages as leaders of term {term}"),
-        time,
-        key: None,
-        explanation,
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    })
+    Some(
+        Violation::new(
+            fingerprint!("{names} sent messages as leaders of term {N}"),
+            format!("{names} sent messages as leaders of term {term}"),
+            explanation,
+        )
+        .at(time),
+    )
 }
 
 /// Returns a violation if the trace of a leader on the wire lacks its election.
@@ -92,23 +90,18 @@ fn unreported(term: u64, leader: &Event, elected: &BTreeSet<(&str, u64)>) -> Opt
     if elected.contains(&(node, term)) {
         return None;
     }
-    Some(Violation {
-        fingerprint: fingerprint!(
-            "{node} sent messages as leader of term {N}, but its trace has no such election"
-        ),
-        summary: format!(
-            "{node} sent messages as leader of term {term}, but its trace has no such election"
-        ),
-        time: Some(leader.time),
-        key: None,
-        explanation: vec![format!(
-            "It was observed on the wire: line {} of the history.",
-            leader.index + 1
-        )],
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    })
+    Some(
+        Violation::new(
+            fingerprint!(
+                "{node} sent messages as leader of term {N}, but its trace has no such election"
+            ),
+            format!(
+                "{node} sent messages as leader of term {term}, but its trace has no such election"
+            ),
+            vec![format!("It was observed on the wire: line {} of the history.", leader.index + 1)],
+        )
+        .at(leader.time),
+    )
 }
 
 fn name(event: &Event) -> &str {

@@ -2,7 +2,7 @@
 
 use checker_base::history::{Event, History, Outcome, View};
 use checker_base::nemesis::ProcessEnd;
-use checker_base::report::{Report, Violation};
+use checker_base::report::{CheckReport, Violation};
 use checker_timeline::between::completed_between;
 use checker_timeline::conditions::{Period, has_one_voter, periods};
 use checker_timeline::demands::Demands;
@@ -209,9 +209,9 @@ impl Blamed {
     }
 
     /// Returns the unknown report of a check if the blame for some symptom is unknown.
-    pub(crate) fn doubt(&self, check: &str) -> Option<Report> {
+    pub(crate) fn doubt(&self, check: &str) -> Option<CheckReport> {
         let (violation, cause) = self.doubt.as_ref()?;
-        Some(Report::possible_violation(check, &violation.summary, cause))
+        Some(CheckReport::possible_violation(check, &violation.summary, cause))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use checker_base::history::{ADAPTER_IS_STARTING, History};
-use checker_base::report::{Report, Violation};
+use checker_base::report::{CheckReport, Violation};
 use checker_base::text::last_error;
 use checker_base::verdict::Verdict;
 use checker_timeline::between::begun_between;
@@ -30,7 +30,12 @@ pub enum Unavailability {
 }
 
 /// Makes a report unknown if the test setup can have caused what it shows, and names that cause.
-pub fn exempt(report: &mut Report, shown: Unavailability, history: &History, demands: &Demands) {
+pub fn exempt(
+    report: &mut CheckReport,
+    shown: Unavailability,
+    history: &History,
+    demands: &Demands,
+) {
     if report.has_possible_violation {
         return; // It names another cause already.
     }
@@ -49,7 +54,7 @@ pub fn exempt(report: &mut Report, shown: Unavailability, history: &History, dem
 }
 
 /// Returns the time by which a report's first violation had happened. No later event has caused it.
-fn first_violation(report: &Report, history: &History) -> u64 {
+fn first_violation(report: &CheckReport, history: &History) -> u64 {
     let heal = history.phase("heal").map(|phase| phase.time);
     let shutdown = history.phase("end").and_then(|end| end.value["shutdown_ns"].as_u64());
     let final_reads = history.phase("final-reads").map(|phase| phase.time);
@@ -94,7 +99,7 @@ fn cause(
 }
 
 /// Returns a cause if no outage of a report was more than a wait for client adapters.
-fn starting_adapters(report: &Report, history: &History) -> Option<String> {
+fn starting_adapters(report: &CheckReport, history: &History) -> Option<String> {
     let is_explained = |violation: &Violation| {
         violation.outage.as_ref().is_some_and(|it| were_adapters_starting(history, &it.time))
     };

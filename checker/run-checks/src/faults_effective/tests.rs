@@ -1,7 +1,6 @@
 use checker_base::fixtures::{nemesis, of_nemesis};
 use checker_timeline::faults::until_healed;
 
-use super::check_rules as check;
 use super::*;
 
 fn stage(stage: Stage, value: &str) -> Event {
@@ -9,7 +8,7 @@ fn stage(stage: Stage, value: &str) -> Event {
     Event { fault, stage: Some(stage), ..nemesis("start-partition", value) }
 }
 
-fn check_end(end: &str) -> Report {
+fn check_end(end: &str) -> CheckReport {
     let plan = stage(Stage::Plan, r#"{"partition":{"isolate":"leader"}}"#);
     let done = stage(Stage::Done, r#"{"action":"isolate leader n2"}"#);
     let nemesis = vec![plan, done, stage(Stage::End, end)];

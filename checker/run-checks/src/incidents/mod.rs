@@ -13,7 +13,6 @@ mod unprovoked;
 use std::collections::BTreeSet;
 
 use checker_base::history::{History, Stage};
-use checker_base::sort::SharedSort;
 use checker_timeline::baseline::{Calm, RATE_PERIOD, calms};
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
@@ -99,7 +98,7 @@ pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host)
         return incidents;
     }
 
-    incidents.shared_sort_by_key(|incident| incident.began);
+    incidents.sort_by_key(|incident| incident.began);
     add_leaders(&mut incidents, history);
     add_isolations(&mut incidents, history);
     add_gaps(&mut incidents, history, &timeline, demands);

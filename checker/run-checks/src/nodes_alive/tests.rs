@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use super::*;
 
-fn check(events: Vec<Event>) -> Report {
+fn check(events: Vec<Event>) -> CheckReport {
     let history = of_nemesis(events);
-    super::check(&history)
+    super::check(&history, &Demands::of(&history), &Host::of(&history, None), Contract::AnyProgram)
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn node_that_refuses_its_own_data_is_a_violation() {
         let value = noise.split_once("host-noise ").unwrap().1;
         let noise = Event { time, ..nemesis("host-noise", value) };
         let history = of_nemesis(vec![noise, late.clone()]);
-        let report = check_on(
+        let report = super::check(
             &history,
             &Demands::default(),
             &Host::of(&history, Some(75_000_000)),
@@ -118,7 +118,7 @@ fn end_after_a_broken_disk_is_no_violation_unless_our_own_node_crashes() {
             death,
         ];
         let history = of_nemesis(events);
-        check_on(&history, &Demands::default(), &Host::of(&history, None), contract).verdict
+        super::check(&history, &Demands::default(), &Host::of(&history, None), contract).verdict
     };
     assert_eq!(checked("n1", "signal 6", Contract::AnyProgram), Verdict::Valid);
     assert_eq!(checked("n2", "signal 6", Contract::AnyProgram), Verdict::Invalid);
@@ -183,7 +183,7 @@ fn node_that_is_not_ready_in_the_end_does_not_pass_unless_its_files_are_damaged(
 }
 
 /// Checks these lines of n1, the last of which says that it was not ready after 10 s.
-fn not_ready(lines: &[(u64, &str)], running: bool) -> Report {
+fn not_ready(lines: &[(u64, &str)], running: bool) -> CheckReport {
     let last = format!(
         r#"nemesis info not-ready {{"incarnation":3,"waited_ns":10000000000,"running":{running}}}"#
     );
@@ -201,7 +201,7 @@ fn not_ready(lines: &[(u64, &str)], running: bool) -> Report {
         serde_json::from_value(event).unwrap()
     };
     let history = History::pair(lines.enumerate().map(event).collect()).unwrap();
-    check_on(
+    super::check(
         &history,
         &Demands::default(),
         &Host::of(&history, Some(75_000_000)),

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker_base::report::message::{for_known_line, masked, without_colours};
-use checker_base::sort::SharedSort;
 use serde_json::Value;
 
 /// Something happened throughout an outage if it did in each of so many equal parts of it.
@@ -76,7 +75,7 @@ impl Tally {
 
     pub(super) fn commonest_first(self) -> Vec<Message> {
         let mut messages = Vec::from_iter(self.messages.into_values());
-        messages.shared_sort_by_key(|message| Reverse(message.count));
+        messages.sort_by_key(|message| Reverse(message.count));
         messages
     }
 }

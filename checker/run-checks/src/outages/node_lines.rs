@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::path::Path;
 
 use checker_base::logs::{self, LineTimes};
-use checker_base::sort::SharedSort;
 
 use super::messages::{self, Message, Tally};
 
@@ -39,7 +38,7 @@ impl NodeLines {
                 all.add_log(node, text, &times);
             }
         }
-        all.lines.shared_sort_by_key(|line| line.time);
+        all.lines.sort_by_key(|line| line.time);
         all.times_by_kind.values_mut().for_each(|times| times.sort_unstable());
         all
     }
@@ -79,7 +78,7 @@ impl NodeLines {
         repeated.retain(|it| it.is_throughout() && !it.kind.is_empty());
         repeated
             .retain(|it| self.times_by_kind[&it.kind].iter().all(|it| covers(not_serving, *it)));
-        repeated.shared_sort_by_key(|it| it.first);
+        repeated.sort_by_key(|it| it.first);
         repeated
     }
 

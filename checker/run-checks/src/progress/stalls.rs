@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker_base::history::History;
-use checker_base::sort::SharedSort;
 use checker_timeline::conditions::{HealthyStretch, Period};
 use checker_timeline::host::{Exemption, Host};
 use checker_timeline::leaders::Leaders;
@@ -85,7 +84,7 @@ impl<'a> Stalls<'a> {
                 }
             }
         }
-        stalls.shared_sort_by_key(|stall| (Reverse(stall.gap.length()), stall.gap.from));
+        stalls.sort_by_key(|stall| (Reverse(stall.gap.length()), stall.gap.from));
         stalls
     }
 

@@ -6,7 +6,7 @@ use checker_base::history::Event;
 use super::*;
 
 /// Checked on a host that was never slow.
-fn check(history: &History, within: Duration) -> Report {
+fn check(history: &History, within: Duration) -> CheckReport {
     super::check(history, within, &Host::of(history, None))
 }
 

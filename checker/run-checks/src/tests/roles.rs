@@ -8,8 +8,8 @@ use checker_timeline::conditions::Premise;
 use checker_timeline::host::Host;
 use serde_json::{Value, json};
 
-use crate::progress::ProgressLimit;
 use crate::{durable_copies, progress, recovery, state_digests};
+use checker_timeline::plan::ProgressLimit;
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -78,7 +78,8 @@ fn replica_without_a_vote_may_differ_only_while_a_fault_touches_it() {
         };
         let digests = [("a", 1), ("b", 1), ("c", 1), ("p", 2)].map(digest);
         let lines = [conditions(touched)].into_iter().chain(digests);
-        state_digests::check(&history(lines.collect()), &[]).verdict
+        let history = history(lines.collect());
+        state_digests::check(&history, &[], &Host::of(&history, None)).verdict
     };
     assert_eq!(verdict(json!({ "down": ["q"] })), Verdict::Invalid);
     assert_eq!(verdict(json!({ "impaired": [["a", "p"]] })), Verdict::Valid);

@@ -16,7 +16,9 @@ fn few_early_failures_do_not_count_for_more_because_the_clients_starved_later() 
         let lines: Vec<_> = (0..).zip(lines).chain(noises).collect();
         let slow_host = Some(75_000_000);
         let success_share_min = Some(0.9);
-        let options = Options { slow_host, success_share_min, ..Options::default() };
+        let mut options = Options::default();
+        options.slow_host = slow_host;
+        options.success_share_min = success_share_min;
         availability::check(&history(&lines), &options).verdict
     };
     let verdicts = [verdict(3, 2), verdict(80, 2), verdict(80, 10)];
@@ -37,7 +39,9 @@ fn timeout_just_after_slow_time_is_exempt() {
         ];
         let slow_host = Some(75_000_000);
         let success_share_min = Some(1.0);
-        let options = Options { slow_host, success_share_min, ..Options::default() };
+        let mut options = Options::default();
+        options.slow_host = slow_host;
+        options.success_share_min = success_share_min;
         availability::check(&history(&lines), &options).verdict
     };
     assert_eq!([verdict(1_200), verdict(2_200)], [Verdict::Unknown, Verdict::Invalid]);
@@ -52,7 +56,9 @@ fn slow_host_exempts_timeouts_in_the_fraction_of_successes_and_no_refusal() {
         lines.push((end, &noise));
         let slow_host = Some(75_000_000);
         let success_share_min = Some(1.0);
-        let options = Options { slow_host, success_share_min, ..Options::default() };
+        let mut options = Options::default();
+        options.slow_host = slow_host;
+        options.success_share_min = success_share_min;
         availability::check(&history(&lines), &options).verdict
     };
     assert_eq!(verdict(80, "0 info read"), Verdict::Unknown);
@@ -68,6 +74,8 @@ fn fraction_of_successes_that_is_met_exactly_but_for_a_timeout_is_unknown() {
     let lines: Vec<_> = (0..).zip(lines).chain([(end, noise.as_str())]).collect();
     let slow_host = Some(75_000_000);
     let success_share_min = Some(0.9);
-    let options = Options { slow_host, success_share_min, ..Options::default() };
+    let mut options = Options::default();
+    options.slow_host = slow_host;
+    options.success_share_min = success_share_min;
     assert_eq!(availability::check(&history(&lines), &options).verdict, Verdict::Unknown);
 }

@@ -17,7 +17,7 @@ use checker_timeline::suite::Outline;
 use super::commands::{Suite, warnings as suite};
 use super::degradation::Degradation;
 use super::incidents::Incident;
-use super::progress::ProgressLimit;
+use checker_timeline::plan::ProgressLimit;
 
 /// A reason for a warning.
 struct Row {

@@ -1,7 +1,7 @@
 //! Responses that may say whether a delete found a value. No built-in model checks that, so two
 //! deletes could both find the value of one put, and the history would pass.
 
-use checker_algorithms::linearizability::{self, Limits};
+use checker_algorithms::linearizability;
 use checker_base::history::status::Hint;
 use checker_base::history::wrapper::{is_acknowledgement, is_empty};
 use checker_base::history::{History, Outcome, Part, Shape, ValueId};
@@ -43,7 +43,7 @@ fn examine(case: &Case<'_>) -> Option<String> {
     let line = case.history.view(*deletes.first()?).line();
     let part = responses(case, &deletes).into_iter().find(|part| {
         let Some(found) = results(case, &deletes, part) else { return false };
-        let limits = Limits { time: case.time_left(), ..case.settings.limits };
+        let limits = case.settings.limits.with_time(case.time_left());
         let Some(history) = reduced_to_presence(case, &found) else { return false };
         linearizability::check(&history, Model::CasRegister, &limits).verdict != Verdict::Valid
     })?;

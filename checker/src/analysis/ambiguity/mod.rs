@@ -39,7 +39,7 @@ use checker_base::verdict::Verdict;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::evaluate::check_history;
-use super::outcome::Checked;
+use super::outcome::Analysis;
 use crate::settings::Settings;
 
 /// Many unknown outcomes make a search slow, and asking for a map is better than waiting.
@@ -52,7 +52,7 @@ const CAUSES_MAX: usize = 3;
 pub(super) fn rule_out(
     history: &History,
     rows: Option<&Rows>,
-    checked: &Checked,
+    checked: &Analysis,
     settings: &Settings,
 ) -> Result<(), String> {
     // The harness has classified the operations of its own runs, but see `without_rule`.
@@ -328,9 +328,9 @@ impl<'a> Case<'a> {
     /// Returns the verdict of another reading. It is unknown if the model rejects that reading.
     fn check(&self, other: &History, time_max: Duration) -> Verdict {
         let mut settings = self.settings.clone();
-        settings.base.certify = false;
-        settings.base.measure_power = false;
-        settings.base.limits.time = self.time_left().min(time_max);
+        settings.certify = false;
+        settings.measure_power = false;
+        settings.limits.time = self.time_left().min(time_max);
         let evaluated = check_history(other, Path::new(""), self.model, &settings);
         evaluated.map_or(Verdict::Unknown, |checked| checked.of_model().verdict)
     }

@@ -6,7 +6,7 @@
 //!
 //! All values are compared as strings, because a server may return `"5"` for 5.
 
-use checker_algorithms::linearizability::{Limits, check_custom};
+use checker_algorithms::linearizability::check_custom;
 use checker_base::history::{History, Operation, Outcome, ValueId};
 use checker_base::models::Model;
 use checker_base::specification::{Call, ObjectConsistency, Specification};
@@ -200,7 +200,7 @@ impl<'a> Object<'a> {
         // A history with too many functions cannot be converted, so it shows no contradiction.
         let Ok(()) = changed else { return true };
         let time = case.time_left().min(WEAKENED_TIME_MAX);
-        let limits = Limits { time, ..case.settings.limits };
+        let limits = case.settings.limits.with_time(time);
         let (report, _) =
             check_custom(&history, &Steps, ObjectConsistency::Linearizable, &limits, false);
         report.verdict == Verdict::Valid

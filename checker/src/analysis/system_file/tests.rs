@@ -4,7 +4,7 @@ use checker_base::verdict::Verdict;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::super::run_verdict::RunVerdict;
+use super::super::judgement::Judgement;
 use super::super::{Unknown, run};
 use crate::settings::Settings;
 
@@ -128,7 +128,7 @@ impl Script {
     }
 
     /// Checks a run. `choices` says for each operation whether it writes, and which key it uses.
-    fn check(self, choices: &[(bool, usize)]) -> RunVerdict {
+    fn check(self, choices: &[(bool, usize)]) -> Judgement {
         let mut lines = Lines::default();
         let mut data: [Vec<usize>; KEYS] = Default::default();
         lines.note("phase", json!({ "phase": "drive" }));
@@ -165,7 +165,7 @@ impl Script {
         self.check_lines(&lines)
     }
 
-    fn check_lines(self, lines: &Lines) -> RunVerdict {
+    fn check_lines(self, lines: &Lines) -> Judgement {
         let check = if self.model == "set-full" { "set-full" } else { "linearizable" };
         let ok = json!({ "read": 1, self.write_name(): 1 });
         let plan = json!({
@@ -178,9 +178,8 @@ impl Script {
         let history = String::from_iter(lines.0.iter().map(|line| format!("{line}\n")));
         std::fs::write(directory.path().join("history.jsonl"), history).unwrap();
         std::fs::write(directory.path().join("run.json"), run.to_string()).unwrap();
-        let mut settings = Settings::default();
-        settings.base.measure_power = false;
-        run::check(directory.path(), &settings).unwrap().run_verdict().clone()
+        let settings = Settings::default();
+        run::check(directory.path(), &settings).unwrap().judgement
     }
 }
 
@@ -201,7 +200,7 @@ fn models() -> impl Strategy<Value = &'static str> {
     prop::sample::select(&["register", "counter", "set-full"][..])
 }
 
-fn blames_the_file(verdict: &RunVerdict) -> bool {
+fn blames_the_file(verdict: &Judgement) -> bool {
     Unknown::of(verdict).is_some_and(|it| it.next_step().contains("run `faultline doctor`"))
 }
 

@@ -5,21 +5,20 @@ use checker_algorithms::transactions::Consistency;
 use checker_base::fixtures::traces;
 use checker_base::history::History;
 use checker_base::models::{Family, Model};
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::trace::{Event, Trace};
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::raft;
 use checker_run_checks::evidence;
-use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
 use serde_json::{Value, json};
 
 use super::super::table::{CHECKS, Row, When};
 use super::super::{Input, Reads, Run, Task, compose};
 use super::cases::{self, Case};
-use crate::checks::plan::CheckPlan;
 use crate::prepare;
 use crate::settings::Settings;
+use checker_timeline::plan::RunPlan;
 
 #[test]
 fn every_row_has_a_case_for_each_of_its_names() {
@@ -57,22 +56,21 @@ fn every_case_passes_and_fails_after_one_change() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-fn report(case: &Case, is_broken: bool) -> Option<Report> {
+fn report(case: &Case, is_broken: bool) -> Option<CheckReport> {
     let history = history(&choose(&case.history, is_broken));
-    let plan: CheckPlan = serde_json::from_value(case.plan.clone()).unwrap();
+    let mut plan: RunPlan =
+        serde_json::from_value(serde_json::json!({ "judge": case.plan })).unwrap();
+    plan.complete_from(&history);
     let model = if case.object.is_some() { Model::Described } else { plan.model.parse().unwrap() };
-    let mut settings = Settings { options: plan.options.clone().into(), ..Settings::default() };
+    let mut settings = Settings { options: plan.options.clone(), ..Settings::default() };
     settings.object = case.object.clone();
     let run = Run {
         host: Host::of(&history, plan.options.slow_host),
         plan,
-        demands: Demands::of(&history),
-        skipped: Default::default(),
         calms: Vec::new(),
         traces: with_digests(traces(&choose(&case.traces, is_broken).replace(';', "\n")), model),
         wire: traces(&choose(&case.wire, is_broken).replace(';', "\n")),
         growing: None,
-        is_simulated: false,
     };
     let prepared = prepare::for_model(&history, model, &settings.options).unwrap();
     let input = Input::new(&history, &prepared, &settings);

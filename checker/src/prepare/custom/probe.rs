@@ -155,7 +155,7 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
         argument: &Value,
         result: Option<&Value>,
     ) -> Vec<S::State> {
-        let call = Call { f, argument, result, is_refused: false };
+        let call = Call::new(f, argument, result);
         let step = catch_unwind(AssertUnwindSafe(|| self.specification.try_step(state, &call)));
         step.ok().and_then(Result::ok).unwrap_or_default()
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use checker::analysis::{AnalysisOptions, Judged, judge};
+use checker::analysis::{Analysis, Settings, analyze};
 use checker::certificate::{Certificate, Claim, Fingerprint, ProofDocument, Refusal, verify};
 use checker::history::History;
 use checker::models::Model;
@@ -30,7 +30,7 @@ fn certificate_is_valid_only_for_its_history() {
         [(valid, Verdict::Valid), ("0 invoke read null\n0 ok read 7", Verdict::Invalid)]
     {
         write(text);
-        let Judged { model, judgement: result, certificate, .. } = certified(&path);
+        let Analysis { model, judgement: result, certificate, .. } = certified(&path);
         assert_eq!((model, result.verdict), (Model::Register, verdict));
         let certificate = certificate.unwrap();
         certificate.write(&file).unwrap();
@@ -47,7 +47,8 @@ fn certificate_is_valid_only_for_its_history() {
         wrong.objects[0].proof = ProofDocument::None;
         wrong.write(&file).unwrap();
         assert!(matches!(verified(), Err(Refusal::Unproved(_))), "{:?}", verified());
-        wrong = Certificate { consistency: "serializable".into(), ..certificate.clone() };
+        wrong = certificate.clone();
+        wrong.consistency = "serializable".into();
         wrong.write(&file).unwrap();
         assert!(verified().unwrap_err().to_string().contains("does not apply to"));
         wrong = certificate;
@@ -153,7 +154,7 @@ fn malformed_certificate_is_refused() {
     let file = directory.path().join("certificate");
     let line = serde_json::to_string(&events("0 invoke read null\n0 ok read null")[0]).unwrap();
     std::fs::write(&path, line + "\n").unwrap();
-    let Judged { judgement: result, certificate, .. } = certified(&path);
+    let Analysis { judgement: result, certificate, .. } = certified(&path);
     assert_eq!(result.verdict, Verdict::Unknown);
     let text = serde_json::to_string(&certificate.unwrap()).unwrap();
     let check = |from: &str, to: &str, words: &str| {
@@ -172,8 +173,10 @@ fn malformed_certificate_is_refused() {
     assert!(Certificate::read(&path.join("missing")).is_err());
 }
 
-fn certified(path: &Path) -> Judged {
-    judge(path, &AnalysisOptions { certify: true, ..AnalysisOptions::default() }).unwrap()
+fn certified(path: &Path) -> Analysis {
+    let mut settings = Settings::default();
+    settings.certify = true;
+    analyze(path, &settings).unwrap()
 }
 
 #[test]

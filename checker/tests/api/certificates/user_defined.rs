@@ -6,7 +6,7 @@ use checker::Verdict;
 use checker::certificate::{Refusal, verify_described};
 use checker::history::History;
 use checker::models::Model;
-use checker::specification::{Call, DescribedObject, ObjectConsistency, Specification};
+use checker::specification::{Call, CustomObject, ObjectConsistency, Specification};
 use serde_json::{Value, json};
 
 use super::support::{core, history, refuse, sequential, whole};
@@ -38,7 +38,7 @@ impl Specification for Log {
 
 /// Verifies that all operations of a history are a core.
 fn verify(history: &History, consistency: ObjectConsistency) -> Result<(), Refusal> {
-    let object = Arc::new(DescribedObject {
+    let object = Arc::new(CustomObject {
         text: String::new(),
         consistency,
         operations: vec![],

@@ -4,10 +4,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use checker::analysis::{AnalysisOptions, judge};
+use checker::analysis::{Settings, analyze};
 use checker::certificate::{Certificate, Fingerprint};
 use checker::models::InitialValues;
-use checker::properties::Options;
 use checker::{History, Model, Verdict};
 use serde_json::{Value, json};
 
@@ -105,14 +104,12 @@ fn verdict(model: Model, operations: &[Operation], initial: &InitialValues) -> V
         |key: &String| operations.iter().any(|o| o.argument.to_string().contains(key.as_str()));
     let mut initial = initial.clone();
     initial.keys.retain(|key, _| is_used(key));
-    let options = Options { initial, ..Options::default() };
-    let options = AnalysisOptions {
-        model: Some(model),
-        options,
-        certify: true,
-        ..AnalysisOptions::default()
-    };
-    let checked = judge(&path, &options).unwrap_or_else(|error| panic!("{error}: {operations:#?}"));
+    let mut options = Settings::default();
+    options.model = Some(model);
+    options.options.initial = initial;
+    options.certify = true;
+    let checked =
+        analyze(&path, &options).unwrap_or_else(|error| panic!("{error}: {operations:#?}"));
     let certificate = checked.certificate.unwrap();
     let verdict = certificate.verdict;
     if certificate.is_complete() {

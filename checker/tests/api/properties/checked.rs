@@ -2,17 +2,20 @@
 
 use std::path::Path;
 
-use checker::analysis::{AnalysisOptions, Error, Judged, judge};
+use checker::analysis::{Analysis, Error, Settings, analyze};
 use checker::models::Model;
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 
 const BANK: &str = r#"{"index":0,"time":0,"process":1,"type":"invoke","f":"read","value":null}
 {"index":1,"time":1,"process":1,"type":"ok","f":"read","value":{"a":11,"b":-1}}
 "#;
 
 /// Checks a bare history as a model.
-fn check_as(path: &Path, model: Model) -> Result<Judged, Error> {
-    judge(path, &AnalysisOptions { model: Some(model), ..AnalysisOptions::default() })
+fn check_as(path: &Path, model: Model) -> Result<Analysis, Error> {
+    let mut settings = Settings::default();
+    settings.model = Some(model);
+    analyze(path, &settings)
 }
 
 #[test]
@@ -62,7 +65,7 @@ fn a_run_names_its_checks_and_what_they_expect() {
             r#"{{"judge":{{"model":"bank","checks":["bank","no-such"],"options":{options}}}}}"#
         );
         std::fs::write(dir.path().join("run.json"), plan).unwrap();
-        let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
+        let result = analyze(dir.path(), &Settings::default()).unwrap().judgement;
         assert_eq!(result.checks[0].verdict, expected, "{options}");
         assert_eq!(result.checks[1].verdict, Verdict::Unknown);
     }
@@ -84,7 +87,7 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
     let checks = r#"["strict-serializable","serializable","linearizable"]"#;
     let plan = format!(r#"{{"judge":{{"model":"list-append","checks":{checks}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
+    let result = analyze(dir.path(), &Settings::default()).unwrap().judgement;
     let description: Vec<_> =
         result.checks[..3].iter().map(|check| (check.name.as_str(), check.verdict)).collect();
     // The second transaction began when the first was over, and did not see it. A history without a
@@ -108,7 +111,7 @@ fn a_history_is_asked_for_all_that_makes_it_prove_something() {
     let names = |checks: &[CheckReport]| -> Vec<String> {
         checks.iter().map(|check| check.name.clone()).collect()
     };
-    let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
+    let result = analyze(dir.path(), &Settings::default()).unwrap().judgement;
     assert_eq!(
         names(&result.checks),
         [
@@ -141,7 +144,9 @@ fn what_cannot_be_checked_or_proved_is_refused() {
     let wrong = check_as(file.path(), Model::CasRegister).unwrap_err().to_string();
     assert!(wrong.ends_with("line 1: the value of a cas must be [old, new]"), "{wrong}");
     std::fs::write(file.path(), BANK).unwrap();
-    let options = AnalysisOptions { model: Some(Model::Bank), certify: true, ..Default::default() };
-    let wrong = judge(file.path(), &options).unwrap_err().to_string();
+    let mut options = Settings::default();
+    options.model = Some(Model::Bank);
+    options.certify = true;
+    let wrong = analyze(file.path(), &options).unwrap_err().to_string();
     assert!(wrong.contains("the checker for bank produces no proofs"), "{wrong}");
 }

@@ -1,7 +1,8 @@
 //! Progress: while a majority is healthy, something succeeds.
 
-use checker::analysis::{AnalysisOptions, judge};
-use checker::verdict::{CheckReport, Judgement, Verdict};
+use checker::analysis::{Judgement, Settings, analyze};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
 /// Checks a run of 20 s with reads every 100 ms on each of three nodes. `lines` are those of the
@@ -42,7 +43,7 @@ fn check_clients(
         r#"{{"judge":{{"model":"register","checks":[],"expect":{expect},"options":{{"slow_host":125000000}}}}}}"#
     );
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement
+    analyze(dir.path(), &Settings::default()).unwrap().judgement
 }
 
 const MAJORITY: &str = r#"{"progress":{"within_ns":5000000000,"premise":"majority"}}"#;
@@ -248,7 +249,7 @@ fn check_outage(options: &str) -> CheckReport {
     std::fs::write(dir.path().join("history.jsonl"), history).unwrap();
     let plan = format!(r#"{{"judge":{{"model":"register","checks":[],"options":{options}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
+    let result = analyze(dir.path(), &Settings::default()).unwrap().judgement;
     availability(&result).clone()
 }
 

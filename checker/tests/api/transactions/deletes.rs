@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::analysis::{Judged, Limits, Settings, analyze};
+use checker::analysis::{Analysis, Limits, Settings, analyze};
 use checker::certificate::{Claim, verify};
 use checker::history::{Format, History};
 use checker::models::Model::RwRegister;
@@ -83,20 +83,20 @@ fn explanation_tries_each_source_of_a_read() {
 #[test]
 fn search_for_sources_that_reaches_its_limit_is_unknown() {
     let history = sequential(&[json!([["w", "x", null]]), json!([["r", "x", null]])]);
-    let limits = Limits { time: Duration::ZERO, ..Limits::default() };
+    let limits = Limits::default().with_time(Duration::ZERO);
     let report = check(&history, RwRegister, Consistency::Serializable, &limits).unwrap().report;
     assert_eq!(report.verdict, Unknown);
     assert!(report.detail.contains("too many different deletes"), "{}", report.detail);
 }
 
 /// Checks a file as the command does, with a guessed model.
-pub(super) fn analyzed(history: &History, options: &str) -> Result<Judged, String> {
+pub(super) fn analyzed(history: &History, options: &str) -> Result<Analysis, String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     history.write(Format::Json, &mut file.as_file()).unwrap();
     let mut settings = Settings::default();
     settings.options = options.parse().unwrap();
-    settings.base.certify = true;
-    let checked = analyze(file.path(), &settings).map_err(|error| error.to_string())?.judged;
+    settings.certify = true;
+    let checked = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
     let certificate = checked.certificate.as_ref().unwrap();
     certificate.verify(&History::read(file.path()).unwrap(), &certificate.history.file).unwrap();
     Ok(checked)

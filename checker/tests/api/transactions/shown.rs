@@ -433,7 +433,8 @@ fn history_without_dependencies_is_unknown() {
 #[test]
 fn a_limit_makes_a_verdict_unknown_and_never_valid() {
     for (memory_bytes, time) in [(0, Duration::from_secs(9)), (1 << 20, Duration::ZERO)] {
-        let limits = checker::analysis::Limits { time, memory_bytes };
+        let limits =
+            checker::analysis::Limits::default().with_time(time).with_memory_bytes(memory_bytes);
         let strict = Consistency::StrictSerializable;
         let found =
             checker::transactions::check(&history(STALE), ListAppend, strict, &limits).unwrap();

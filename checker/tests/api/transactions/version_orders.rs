@@ -76,7 +76,7 @@ fn snapshot_isolation_is_proved_by_an_order_of_snapshots_and_commits() {
 #[test]
 fn search_that_reaches_its_limit_says_what_would_decide() {
     let history = history(FINAL_READS_DISAGREE);
-    let limits = checker::analysis::Limits { time: Duration::ZERO, ..Default::default() };
+    let limits = checker::analysis::Limits::default().with_time(Duration::ZERO);
     let found = check(&history, RwRegister, Consistency::StrictSerializable, &limits).unwrap();
     assert_eq!(found.report.verdict, Verdict::Unknown);
     let detail = &found.report.detail;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use checker::Model;
 use checker::history::Outcome;
 use checker::analysis::Settings;
-use checker::specification::{Call, DescribedObject, ObjectConsistency, Specification};
+use checker::specification::{Call, CustomObject, ObjectConsistency, Specification};
 use serde_json::{Value, json};
 
 use crate::case::{Case, Op};
@@ -177,7 +177,7 @@ state = next;
     }
 
     fn configure(&self, settings: &mut Settings) {
-        settings.object = Some(Arc::new(DescribedObject {
+        settings.object = Some(Arc::new(CustomObject {
             text: self.name(),
             consistency: self.consistency,
             operations: self.object.operations().iter().map(ToString::to_string).collect(),

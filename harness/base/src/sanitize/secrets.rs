@@ -15,7 +15,6 @@ use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use checker_base::history::NOT_UNDERSTOOD;
-use checker_base::sort::SharedSort;
 use serde_json::Value;
 
 pub use self::declared::{declare, declared, for_output, has_declared, publish};
@@ -60,7 +59,7 @@ pub fn hide(value: &str, configuration: &str) -> bool {
     let Known { hidden, parts, .. } = &mut *write();
     if hidden.iter().all(|(known, _)| known != value) {
         hidden.push((value.into(), pattern));
-        hidden.shared_sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
+        hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         // Most of a URL or a configuration file is no secret, and logs need those words.
         let passwords = Vec::from_iter(literals(value).into_iter().map(|range| &value[range]));
         let confidential = if passwords.is_empty() { vec![value.trim()] } else { passwords };

@@ -1,6 +1,6 @@
 //! Reads the messages of Raft between nodes of unmodified programs, from their TCP connections.
 //! What is observed on the wire is written like the trace of the reference node, and goes through
-//! the same checks (`raft::check_said` in the checker). Faults can wait for these messages.
+//! the same checks (`raft::wire` in the checker). Faults can wait for these messages.
 //!
 //! A [`Decoder`] finds the messages in a connection, one for each protocol, and `wire_trace`
 //! records what they prove. The [`ProtocolReader`] only listens: `tcp` puts the segments that pass

@@ -13,8 +13,10 @@ use std::sync::mpsc::sync_channel;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::History;
-use checker::properties::{raft, wire_leaders};
-use checker::verdict::{CheckReport, Verdict};
+use checker::input::InputLimits;
+use checker::report::CheckReport;
+use checker::run_checks::consensus::{raft, wire_leaders};
+use checker::verdict::Verdict;
 use faultline_base::recorder::Recorder;
 use faultline_spec::workload::{self, MessageKind};
 use serde::{Deserialize, Deserializer};
@@ -148,9 +150,11 @@ fn checked_as(protocol: Protocol, observed: Vec<Sent>) -> Vec<CheckReport> {
     }
     segments.send(None).unwrap();
     Connections::new(reading, messages).read(&received, &AtomicBool::new(false));
-    let observed = checker::trace::read_dir(&directory).unwrap();
+    let observed = checker::trace::read_dir(&directory, &InputLimits::default()).unwrap();
     let history = History::read(&place.path().join("history.jsonl")).unwrap();
-    let reports = raft::check_said(&observed).chain(wire_leaders::check(&history, &[]));
+    let check = |name| raft::wire::check(name, &observed, &history);
+    let reports =
+        raft::OF_MESSAGES.into_iter().filter_map(check).chain(wire_leaders::check(&history, &[]));
     reports.filter(|report| report.verdict != Verdict::Unknown).collect()
 }
 

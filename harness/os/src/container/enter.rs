@@ -5,7 +5,6 @@ use std::io;
 use std::process::Command;
 
 use anyhow::Context;
-use checker::sort::SharedSort;
 use rustix::mount::{UnmountFlags, mount_bind_recursive, unmount};
 use rustix::process::pivot_root;
 use rustix::thread::UnshareFlags;
@@ -42,7 +41,7 @@ impl Container {
         // An inherited mount is locked, and cannot become the root.
         mount_bind_recursive(&self.root, &self.root).context("cannot bind the root")?;
         let mut binds: Vec<_> = self.volumes.iter().chain(&self.binds).collect();
-        binds.shared_sort_by_key(|bind| bind.target.components().count());
+        binds.sort_by_key(|bind| bind.target.components().count());
         for bind in binds {
             self.bind(bind).with_context(|| {
                 format!("cannot mount {} at {}", bind.source.display(), bind.target.display())

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock};
 
-use checker::properties::durable_copies::MARKED;
+use checker::run_checks::durable_copies::MARKED;
 use faultline_base::recorder::{Line, Recorder};
 use lossyfs::Follower;
 use regex::bytes::Regex;

@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use checker::properties::host;
+use checker::timeline::host;
 use faultline_base::recorder::{Line, Recorder, SlowTime};
 use serde_json::{Value, json};
 

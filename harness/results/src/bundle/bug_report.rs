@@ -3,10 +3,10 @@
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use checker::analysis::{Class, RunVerdict};
+use checker::analysis::{Class, Judgement};
 use checker::linearizability;
-use checker::properties::faults_effective;
-use checker::report::{OperationReport, Report, Violation};
+use checker::report::{CheckReport, OperationReport, Violation};
+use checker::run_checks::faults_effective;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code, message};
@@ -29,12 +29,12 @@ static TIME: LazyLock<Regex> =
 pub(super) fn text(
     about: &About,
     info: &RunInfo,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     repetition: &Repetition,
     log: &MergedLog,
 ) -> String {
-    let violated = |check: &&Report| check.verdict == Verdict::Invalid;
-    let named = |check: &&Report| check.name == repetition.check;
+    let violated = |check: &&CheckReport| check.verdict == Verdict::Invalid;
+    let named = |check: &&CheckReport| check.name == repetition.check;
     // Prefer the check that the script looks for.
     let mut checks = run_verdict.checks.iter().filter(violated);
     let check = checks.clone().find(named).or_else(|| checks.next());
@@ -80,7 +80,7 @@ fn logs(log: &MergedLog) -> String {
 }
 
 /// Lists the checks without a result, whose causes may also explain the violation.
-fn unknown(run_verdict: &RunVerdict) -> String {
+fn unknown(run_verdict: &Judgement) -> String {
     let mut checks = Vec::from_iter(&run_verdict.checks);
     checks.retain(|check| check.verdict == Verdict::Unknown);
     // A run ends at an outage. The faults that it had no time for have nothing to do with that.
@@ -88,7 +88,7 @@ fn unknown(run_verdict: &RunVerdict) -> String {
     if injected.all(|fault| fault.effective) {
         checks.retain(|check| check.name != faults_effective::NAME);
     }
-    let line = |check: &Report| {
+    let line = |check: &CheckReport| {
         format!("* {}: {}\n", markdown_code(&check.name), markdown(&in_their_words(&check.detail)))
     };
     section(
@@ -103,7 +103,7 @@ fn section(head: &str, items: String) -> String {
 }
 
 /// Returns what is wrong without key, time and client: `stale read`.
-fn title(check: Option<&Report>, violation: Option<&Violation>) -> String {
+fn title(check: Option<&CheckReport>, violation: Option<&Violation>) -> String {
     let Some(violation) = violation else {
         return check.map_or_else(String::new, |check| check.detail.clone());
     };
@@ -155,15 +155,15 @@ fn expectation(check: &str) -> String {
 fn happened(
     about: &About,
     info: &RunInfo,
-    run_verdict: &RunVerdict,
-    check: Option<&Report>,
+    run_verdict: &Judgement,
+    check: Option<&CheckReport>,
     violation: Option<&Violation>,
 ) -> String {
     let mut text = format!(
         "## What happened\n\nThe cluster had {} node{}: {}. Times are in seconds since its start.\n\n",
-        info.nodes.len(),
-        if info.nodes.len() == 1 { "" } else { "s" },
-        markdown(&info.nodes.join(", "))
+        info.plan.nodes.len(),
+        if info.plan.nodes.len() == 1 { "" } else { "s" },
+        markdown(&info.plan.nodes.join(", "))
     );
     // A violation may have the time of a write that a later fault lost, so every fault counts.
     let injected: Vec<_> =
@@ -263,7 +263,7 @@ fn row(operation: &OperationReport) -> String {
 }
 
 fn how_to_repeat(info: &RunInfo, repetition: &Repetition) -> String {
-    let (what, logs) = if info.is_simulated() {
+    let (what, logs) = if info.plan.simulated {
         ("simulates the cluster", "")
     } else {
         ("starts the cluster on one Linux machine", ", and `recording/logs` has the nodes' logs")
@@ -296,7 +296,7 @@ mod tests {
 
     #[test]
     fn report_tells_what_clients_saw_without_our_words() {
-        let run_verdict: RunVerdict = serde_json::from_value(serde_json::json!({
+        let run_verdict: Judgement = serde_json::from_value(serde_json::json!({
             "verdict": "invalid",
             "checks": [{
                 "name": "linearizable", "verdict": "invalid", "detail": "1 key not linearizable",
@@ -347,7 +347,7 @@ mod tests {
             "id": "f", "kind": "kill", "action": "kill n1", "effective": true, "began": 9,
             "effect": "",
         });
-        let run_verdict: RunVerdict = serde_json::from_value(serde_json::json!({
+        let run_verdict: Judgement = serde_json::from_value(serde_json::json!({
             "verdict": "invalid",
             "checks": [{ "name": "host", "verdict": "unknown", "detail": "slow", "violations": [] }],
             "faults": vec![fault; 30],
@@ -355,8 +355,8 @@ mod tests {
         }))
         .unwrap();
         let earlier = serde_json::json!({ "summary": "lost", "time": 1, "explanation": [] });
-        let earlier: checker::verdict::Violation = serde_json::from_value(earlier).unwrap();
-        let earlier = earlier.into();
+        let earlier: Violation = serde_json::from_value(earlier).unwrap();
+        let earlier = earlier;
         let info = RunInfo::sample("one");
         let text = happened(&About::default(), &info, &run_verdict, None, Some(&earlier));
         assert_eq!(text.matches("kill n1").count(), 30);
@@ -377,8 +377,8 @@ mod tests {
         ];
         for (summary, expected) in cases {
             let violation = serde_json::json!({ "summary": summary, "explanation": [] });
-            let stored: checker::verdict::Violation = serde_json::from_value(violation).unwrap();
-            assert_eq!(title(None, Some(&stored.into())), expected);
+            let stored: Violation = serde_json::from_value(violation).unwrap();
+            assert_eq!(title(None, Some(&stored)), expected);
         }
     }
 }

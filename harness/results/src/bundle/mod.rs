@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, ensure};
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use faultline_base::bounded_file::read_text;
 use faultline_base::output_file;
 use faultline_base::run_directory::{RunInfo, logs};
@@ -164,9 +164,9 @@ impl Bundle {
         &mut self,
         run: &Path,
         info: &RunInfo,
-        run_verdict: &RunVerdict,
+        run_verdict: &Judgement,
         command: &str,
-    ) -> anyhow::Result<(RunInfo, RunVerdict)> {
+    ) -> anyhow::Result<(RunInfo, Judgement)> {
         let hosts = read_text(&run.join("hosts"), HOSTS_MIB_MAX).unwrap_or_default();
         self.directory.redactor.know_directory(run, HISTORY);
         self.directory.redactor.know_nodes(&hosts);
@@ -211,7 +211,7 @@ impl Bundle {
         about: &About,
         repetition: &Repetition,
         info: &RunInfo,
-        run_verdict: &RunVerdict,
+        run_verdict: &Judgement,
     ) -> anyhow::Result<()> {
         let programs = repetition.programs.iter();
         let programs =

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use checker::sort::SharedSort;
 use faultline_base::sanitize::secrets::{is_distinctive, literals, looks_secret, without_literals};
 use regex::{Captures, Regex, escape};
 
@@ -91,7 +90,7 @@ impl Passwords {
         }
 
         // Try the longest first, because one password may contain another.
-        present.shared_sort_by_key(|it| std::cmp::Reverse(it.len()));
+        present.sort_by_key(|it| std::cmp::Reverse(it.len()));
         let any = Vec::from_iter(present.into_iter().map(|it| escape(it))).join("|");
         let any =
             regex::RegexBuilder::new(&any).size_limit(usize::MAX).build().expect("it is escaped");

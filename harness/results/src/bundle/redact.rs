@@ -5,7 +5,6 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 use std::sync::LazyLock;
 
-use checker::sort::SharedSort;
 use faultline_base::sanitize::secrets::{self, Pattern, is_distinctive, literals};
 use regex::{Captures, Regex, escape};
 use serde::Serialize;
@@ -104,7 +103,7 @@ impl Redactor {
     pub(super) fn know_directory(&mut self, directory: &Path, name: &'static str) {
         self.directories.push((directory.display().to_string(), name));
         // Replace the longest first, because one path may contain another.
-        self.directories.shared_sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
+        self.directories.sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
     }
 
     /// Gives the addresses of nodes their names. `hosts` has one a line.
@@ -171,7 +170,7 @@ impl Redactor {
     /// Returns what was replaced, the most frequent first.
     pub(super) fn replaced(&self) -> Vec<Replaced> {
         let mut all: Vec<_> = self.replaced.values().cloned().collect();
-        all.shared_sort_by_key(|one| std::cmp::Reverse(one.times));
+        all.sort_by_key(|one| std::cmp::Reverse(one.times));
         all
     }
 
@@ -282,7 +281,7 @@ fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
     let words = secrets::without_literals(words);
     all.retain(|(_, value)| is_distinctive(value) || !words.contains(value));
     // Replace the longest first, because one value may contain another.
-    all.shared_sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+    all.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
     let suspect = |(what, value): (String, String)| {
         let is_word = !is_distinctive(&value) && value.chars().all(char::is_lowercase);
         let is_ambiguous = is_word || value.parse::<f64>().is_ok();

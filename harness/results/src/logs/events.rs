@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::{self, History};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::trace::{Event, Trace};
@@ -13,7 +13,7 @@ use crate::story::Entry;
 use crate::story::seconds;
 
 /// Lists incidents, faults, leaders and exits.
-pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
+pub(super) fn of_run(history: &History, verdict: &Judgement) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut add = |time: Option<u64>, name, node, text: String| {
         if let Some(time) = time {

@@ -6,8 +6,7 @@ use std::rc::Rc;
 
 use checker::history::History;
 use checker::nemesis::{FaultLine, NodeLine, Note};
-use checker::properties::commands::Execution;
-use checker::sort::SharedSort;
+use checker::run_checks::commands::Execution;
 use faultline_base::console::counted;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::run_directory::logs::{self, LineTimes};
@@ -32,7 +31,7 @@ pub(super) fn lines(
 ) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut names = logs::names(run);
-    names.shared_sort_by_key(|name| {
+    names.sort_by_key(|name| {
         let times = LineTimes::read(&run.join("logs").join(name))?;
         // The distance is 0 if the log spans the moment.
         let begins_after = times.of(1).saturating_sub(moment);
@@ -75,7 +74,7 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
             ..source
         })
     };
-    let (source, incarnation) = writer(name.trim_end_matches(".log"), &info.nodes);
+    let (source, incarnation) = writer(name.trim_end_matches(".log"), &info.plan.nodes);
     let mut source = in_file(source);
 
     let timestamps = Timestamps::of(info, history);

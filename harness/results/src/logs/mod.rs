@@ -14,10 +14,11 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::rc::Rc;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::History;
-use checker::properties::demands::Demands;
-use checker::properties::{faults_effective, incidents};
+use checker::input::InputLimits;
+use checker::run_checks::incidents;
+use checker::timeline::demands::Demands;
 use checker::trace::{self, Trace};
 use checker::verdict::Verdict;
 use faultline_base::bounded_file::read_text;
@@ -96,20 +97,23 @@ pub(crate) enum Origin {
 
 impl MergedLog {
     /// Reads a run directory. A run that failed or still goes on has no verdict.
-    pub fn read(run: &Path, info: &RunInfo, verdict: Option<RunVerdict>) -> anyhow::Result<Self> {
+    pub fn read(run: &Path, info: &RunInfo, verdict: Option<Judgement>) -> anyhow::Result<Self> {
         Self::read_within(run, info, verdict, usize::MAX)
     }
 
     fn read_within(
         run: &Path,
         info: &RunInfo,
-        verdict: Option<RunVerdict>,
+        verdict: Option<Judgement>,
         lines_max: usize,
     ) -> anyhow::Result<Self> {
         let history = History::read(&run.join("history.jsonl"))?;
         let verdict = verdict.unwrap_or_else(|| {
-            let faults = faults_effective::faults(&history);
-            RunVerdict { verdict: Verdict::Unknown, faults, ..RunVerdict::of_checks(Vec::new()) }
+            let faults = checker::timeline::faults::faults(&history);
+            let mut verdict = Judgement::of_checks(Vec::new());
+            verdict.verdict = Verdict::Unknown;
+            verdict.faults = faults;
+            verdict
         });
         let mut caveats = Vec::new();
         let traces = read_traces(&run.join("trace"), &mut caveats);
@@ -134,12 +138,12 @@ impl MergedLog {
     pub(crate) fn of(
         run: &Path,
         info: &RunInfo,
-        verdict: &RunVerdict,
+        verdict: &Judgement,
         history: &History,
         traces: &[Trace],
         lines_max: usize,
     ) -> Self {
-        let story = Story::of(verdict, &info.nodes);
+        let story = Story::of(verdict, &info.plan.nodes);
         let mut caveats = Vec::new();
         let shutdown = events::shutdown(history).unwrap_or(u64::MAX);
         let mut around_kinds = Vec::new();
@@ -157,7 +161,7 @@ impl MergedLog {
         let mut lines = files::lines(run, info, history, moment, lines_max, &mut caveats);
         lines.extend(events::of_traces(traces, "trace"));
         lines.extend(events::of_traces(&read_traces(&run.join("wire"), &mut caveats), "wire"));
-        assign_series(&mut lines, run, &info.nodes);
+        assign_series(&mut lines, run, &info.plan.nodes);
         lines.extend(events::of_run(history, verdict));
         // Proofs may share operations.
         let proofs = story.entries.iter().flat_map(events::of_violation);
@@ -249,10 +253,7 @@ impl Source {
 }
 
 /// Adds the incidents to a verdict that an older version has stored.
-pub(crate) fn with_incidents<'a>(
-    verdict: &'a RunVerdict,
-    history: &History,
-) -> Cow<'a, RunVerdict> {
+pub(crate) fn with_incidents<'a>(verdict: &'a Judgement, history: &History) -> Cow<'a, Judgement> {
     let mut verdict = Cow::Borrowed(verdict);
     if verdict.incidents.is_empty() && !verdict.faults.is_empty() {
         verdict.to_mut().incidents = incidents::incidents(history, &Demands::of(history));
@@ -276,7 +277,7 @@ fn read_traces(directory: &Path, caveats: &mut Vec<String>) -> Vec<Trace> {
     if !directory.is_dir() {
         return Vec::new();
     }
-    trace::read_dir(directory).unwrap_or_else(|error| {
+    trace::read_dir(directory, &InputLimits::default()).unwrap_or_else(|error| {
         caveats.push(format!("traces are left out: {error}"));
         Vec::new()
     })

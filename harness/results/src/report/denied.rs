@@ -1,8 +1,8 @@
 //! Shows `--deny-warnings` as one more check, so that every report has the verdict of the exit
 //! code.
 
-use checker::analysis::RunVerdict;
-use checker::report::{Report, Warning};
+use checker::analysis::Judgement;
+use checker::report::{CheckReport, Warning};
 use checker::verdict::Verdict;
 use faultline_search::runner::Conclusion;
 
@@ -12,7 +12,7 @@ const NEXT_STEP: &str =
     "follow the advice of each warning, or accept it with `expect.allow_warnings`";
 
 /// Makes a pass with warnings unknown. What the system did wrong comes before the flag.
-pub fn deny_warnings(run: &mut RunVerdict) {
+pub fn deny_warnings(run: &mut Judgement) {
     if !Conclusion::of(run).denying_warnings(true).is_denied() {
         return;
     }
@@ -20,22 +20,22 @@ pub fn deny_warnings(run: &mut RunVerdict) {
         Some(warning) => format!("{}; {}", warning.message, Conclusion::DENIED),
         None => Conclusion::DENIED.into(),
     };
-    run.checks.push(Report::new(NAME, Verdict::Unknown, detail));
+    run.checks.push(CheckReport::new(NAME, Verdict::Unknown, detail));
     run.verdict = Verdict::Unknown;
 }
 
 /// Says what to do about a pass that was denied.
-pub(super) fn next_step(run: &RunVerdict) -> String {
+pub(super) fn next_step(run: &Judgement) -> String {
     outage(run).map_or(NEXT_STEP, |warning| &warning.advice).into()
 }
 
 /// Whether [`deny_warnings`] has changed a verdict.
-pub(super) fn is_denied(run: &RunVerdict) -> bool {
+pub(super) fn is_denied(run: &Judgement) -> bool {
     run.check(NAME).is_some()
 }
 
 /// Returns the first warning that is about the system, and not about the workload.
-fn outage(run: &RunVerdict) -> Option<&Warning> {
+fn outage(run: &Judgement) -> Option<&Warning> {
     run.warnings.iter().find(|warning| warning.is_outage())
 }
 

@@ -4,10 +4,9 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use checker::history_checks::bounded_staleness;
 use checker::mutation;
-use checker::properties::{
-    availability, bounded_staleness, faults_effective, operations, progress, recovery,
-};
+use checker::run_checks::{availability, faults_effective, operations, progress, recovery};
 use checker::verdict::ExitCode;
 use faultline_base::console::write_workflow_command;
 use faultline_base::output_file::LineFile;

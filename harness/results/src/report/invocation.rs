@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::properties::commands;
+use checker::run_checks::commands;
 use checker::verdict::ExitCode;
 use faultline_base::console::Screen;
 use faultline_base::output_file;

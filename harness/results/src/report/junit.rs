@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use checker::analysis::RunVerdict;
-use checker::properties::run_complete;
-use checker::report::Report;
+use checker::analysis::Judgement;
+use checker::report::CheckReport;
+use checker::run_checks::run_complete;
 use checker::verdict::Verdict;
 use faultline_base::sanitize;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite};
@@ -23,7 +23,7 @@ struct Suite<'a> {
     command: String,
     took: Duration,
     /// The verdict, or why there is none.
-    outcome: Result<&'a RunVerdict, &'a str>,
+    outcome: Result<&'a Judgement, &'a str>,
 }
 
 /// Returns JUnit with a suite for each run. `left` runs have not started.
@@ -59,7 +59,7 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
 }
 
 /// Returns JUnit for the verdict of a history file.
-pub(super) fn of_history(path: &Path, run_verdict: &RunVerdict) -> anyhow::Result<String> {
+pub(super) fn of_history(path: &Path, run_verdict: &Judgement) -> anyhow::Result<String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let path = path.to_string_lossy();
     let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
@@ -111,7 +111,7 @@ impl Suite<'_> {
                 }
             }
             Err(reason) => {
-                let check = Report::new(run_complete::NAME, Verdict::Unknown, reason);
+                let check = CheckReport::new(run_complete::NAME, Verdict::Unknown, reason);
                 suite.add_property(("verdict", "the run failed"));
                 suite.add_test_case(self.case(&sanitize::texts(&check)));
             }
@@ -119,7 +119,7 @@ impl Suite<'_> {
         suite
     }
 
-    fn case(&self, check: &Report) -> TestCase {
+    fn case(&self, check: &CheckReport) -> TestCase {
         let mut status = match check.verdict {
             Verdict::Valid => TestCaseStatus::success(),
             Verdict::Invalid => self.non_success(NonSuccessKind::Failure, check),
@@ -145,7 +145,7 @@ impl Suite<'_> {
     }
 
     /// JUnit has no warnings, so they are properties and output, and a test if they are denied.
-    fn add_warnings(&self, suite: &mut TestSuite, verdict: &RunVerdict) {
+    fn add_warnings(&self, suite: &mut TestSuite, verdict: &Judgement) {
         let lines: Vec<_> = verdict.warnings.iter().map(|it| sanitize::line(&it)).collect();
         suite.add_properties(lines.iter().map(|line| ("warning", line.as_str())));
         if !lines.is_empty() {
@@ -153,11 +153,15 @@ impl Suite<'_> {
         }
         if self.run.is_some_and(|run| run.denies_warnings) {
             let result = if lines.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-            suite.add_test_case(self.case(&Report::new(denied::NAME, result, lines.join("; "))));
+            suite.add_test_case(self.case(&CheckReport::new(
+                denied::NAME,
+                result,
+                lines.join("; "),
+            )));
         }
     }
 
-    fn skipped_case(&self, check: &Report) -> TestCase {
+    fn skipped_case(&self, check: &CheckReport) -> TestCase {
         let mut case = self.case(check);
         case.status = TestCaseStatus::skipped();
         // The older schema of Jenkins allows no `message` here.
@@ -166,7 +170,7 @@ impl Suite<'_> {
     }
 
     /// Builds the status of a check that did not pass, with its proofs and the command to repeat.
-    fn non_success(&self, kind: NonSuccessKind, check: &Report) -> TestCaseStatus {
+    fn non_success(&self, kind: NonSuccessKind, check: &CheckReport) -> TestCaseStatus {
         let mut status = TestCaseStatus::non_success(kind);
         let first = check.violations.first();
         let message = first.map_or(&check.detail, |violation| &violation.summary);

@@ -3,9 +3,8 @@
 
 use std::fmt::Write;
 
-use checker::analysis::{Class, RunVerdict};
+use checker::analysis::{Class, Judgement};
 use checker::report::Violation;
-use checker::sort::SharedSort;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{line, markdown, markdown_code};
@@ -33,7 +32,7 @@ pub(super) fn job_summary(runs: &[RunRecord], left: u64, bytes: usize) -> String
     let mut text = shortened(table(runs, left), bytes / 2);
     let mut runs = Vec::from_iter(runs);
     // The runs that did not pass come first.
-    runs.shared_sort_by_key(|run| run.exit_code() == ExitCode::Valid);
+    runs.sort_by_key(|run| run.exit_code() == ExitCode::Valid);
     for run in runs.into_iter().take(DESCRIBED_MAX) {
         text += &shortened(describe(run, short), bytes / 2 / DESCRIBED_MAX);
     }
@@ -70,7 +69,7 @@ fn table(runs: &[RunRecord], left: u64) -> String {
 }
 
 /// Describes a run in the given form, or its error if it has no verdict.
-fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> String {
+fn describe(run: &RunRecord, form: fn(&RunInfo, &Judgement) -> String) -> String {
     match &run.outcome {
         Outcome::Checked { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
         Outcome::Failed(reason) => {
@@ -82,7 +81,7 @@ fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> Strin
     }
 }
 
-fn heading(info: &RunInfo, run_verdict: &RunVerdict) -> String {
+fn heading(info: &RunInfo, run_verdict: &Judgement) -> String {
     let mut text = format!("## {}: {}\n\n", word(run_verdict.verdict), markdown(&info.workload));
     if run_verdict.verdict != Verdict::Valid {
         let _ = writeln!(text, "{}\n", markdown(&reason(run_verdict)));
@@ -98,8 +97,8 @@ fn heading(info: &RunInfo, run_verdict: &RunVerdict) -> String {
 }
 
 /// Returns the form of a run for a job summary, which has only the first proof.
-fn short(info: &RunInfo, run_verdict: &RunVerdict) -> String {
-    let story = Story::of(run_verdict, &info.nodes);
+fn short(info: &RunInfo, run_verdict: &Judgement) -> String {
+    let story = Story::of(run_verdict, &info.plan.nodes);
     let mut text = heading(info, run_verdict) + &totals(run_verdict) + "\n";
     text += &(shortened(incidents(&story), INCIDENTS_BYTES_MAX) + &entries(&story));
     text.extend(story.entries.first().map(|first| proof(first.proof, first.class)));
@@ -148,7 +147,7 @@ pub(crate) fn steps(
 }
 
 /// Returns the content of `summary.md`.
-pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
+pub(super) fn summary(info: &RunInfo, run_verdict: &Judgement) -> String {
     let mut text = heading(info, run_verdict) + "| verdict | check | details |\n|---|---|---|\n";
     for row in skipped::rows(run_verdict) {
         let name = markdown(&row.name);
@@ -174,7 +173,7 @@ pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
         let _ = writeln!(text, "\n{NO_FAULTS}");
     }
 
-    let story = Story::of(run_verdict, &info.nodes);
+    let story = Story::of(run_verdict, &info.plan.nodes);
     text += &(incidents(&story) + &entries(&story));
     let _ = writeln!(text, "\nVerdict: {}", markdown(&cause(run_verdict)));
     text

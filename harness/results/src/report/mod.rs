@@ -23,11 +23,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::analysis::{Class, RunVerdict, Unknown};
+use checker::analysis::{Class, Judgement, Unknown};
 use checker::history::{History, ReadOptions};
 use checker::input::{InputLimits, located};
-use checker::properties::faults_effective;
-use checker::report::Report;
+use checker::report::CheckReport;
+use checker::run_checks::faults_effective;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::{output_file, sanitize};
@@ -52,7 +52,7 @@ pub use short::short;
 pub use terminal::{table, terminal};
 
 /// Writes `report.html` and `summary.md` into a run directory.
-pub fn write(directory: &Path, info: &RunInfo, run_verdict: &RunVerdict) -> anyhow::Result<()> {
+pub fn write(directory: &Path, info: &RunInfo, run_verdict: &Judgement) -> anyhow::Result<()> {
     let info = &sanitize::texts(info);
     let run_verdict = &sanitize::texts(run_verdict);
     let page = html::page(directory, Some(info), "", run_verdict, &ReadOptions::default())?;
@@ -77,7 +77,7 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
 }
 
 /// Writes JUnit for one run directory or bare history.
-pub fn write_junit(path: &Path, run_verdict: &RunVerdict, file: &Path) -> anyhow::Result<()> {
+pub fn write_junit(path: &Path, run_verdict: &Judgement, file: &Path) -> anyhow::Result<()> {
     let text = if path.is_dir() {
         junit::junit(&[recorded(path, run_verdict)?], 0)?
     } else {
@@ -87,7 +87,7 @@ pub fn write_junit(path: &Path, run_verdict: &RunVerdict, file: &Path) -> anyhow
 }
 
 /// Returns the run of a directory. Its time is that of the history.
-fn recorded(directory: &Path, run_verdict: &RunVerdict) -> anyhow::Result<RunRecord> {
+fn recorded(directory: &Path, run_verdict: &Judgement) -> anyhow::Result<RunRecord> {
     let info = RunInfo::read(directory)?;
     let history = History::read(&directory.join("history.jsonl"))?;
     let took = history.nemesis().last().map_or(0, |event| event.time);
@@ -113,7 +113,7 @@ fn recorded(directory: &Path, run_verdict: &RunVerdict) -> anyhow::Result<RunRec
 /// Writes the page of a run directory or a bare history to a file that the user names.
 pub fn write_page(
     path: &Path,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     options: &ReadOptions,
     file: &Path,
 ) -> anyhow::Result<()> {
@@ -151,7 +151,7 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
 
 /// Builds the page that compares two runs.
 pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
-    let checked = |run| -> anyhow::Result<(_, RunVerdict)> {
+    let checked = |run| -> anyhow::Result<(_, Judgement)> {
         let run: &OldRun = run;
         let run_verdict = read_verdict(&run.path)?;
         let run_verdict =
@@ -191,13 +191,13 @@ fn not_started(left: u64) -> String {
 
 /// Returns the check that decided the verdict: the first violated one, or the most specific reason
 /// for an unknown.
-fn decisive(run_verdict: &RunVerdict) -> Option<&Report> {
+fn decisive(run_verdict: &Judgement) -> Option<&CheckReport> {
     let violated = run_verdict.checks.iter().find(|check| check.verdict == Verdict::Invalid);
     violated.or_else(|| Some(Unknown::of(run_verdict)?.check))
 }
 
 /// Says what to do about a run whose verdict is unknown.
-fn next_step(run_verdict: &RunVerdict) -> Option<String> {
+fn next_step(run_verdict: &Judgement) -> Option<String> {
     if denied::is_denied(run_verdict) {
         return Some(denied::next_step(run_verdict));
     }
@@ -208,7 +208,7 @@ fn next_step(run_verdict: &RunVerdict) -> Option<String> {
 }
 
 /// Returns the command that shows what led to the violation of a run, if it has one.
-fn logs_command(directory: Option<&Path>, run_verdict: &RunVerdict) -> Option<String> {
+fn logs_command(directory: Option<&Path>, run_verdict: &Judgement) -> Option<String> {
     if run_verdict.verdict != Verdict::Invalid {
         return None;
     }
@@ -220,12 +220,12 @@ fn logs_command(directory: Option<&Path>, run_verdict: &RunVerdict) -> Option<St
 
 /// Returns the nodes of a run. A bare history does not list them.
 fn nodes_of(info: Option<&RunInfo>, directory: Option<&Path>) -> Vec<String> {
-    let stored = || Some(RunInfo::read(directory?).ok()?.nodes);
-    info.map(|info| info.nodes.clone()).or_else(stored).unwrap_or_default()
+    let stored = || Some(RunInfo::read(directory?).ok()?.plan.nodes);
+    info.map(|info| info.plan.nodes.clone()).or_else(stored).unwrap_or_default()
 }
 
 /// Whether a verdict is of a run, and not of a bare history. Only runs check their faults.
-fn is_run(run_verdict: &RunVerdict) -> bool {
+fn is_run(run_verdict: &Judgement) -> bool {
     run_verdict.check(faults_effective::NAME).is_some()
 }
 
@@ -242,12 +242,12 @@ fn blind_checks(info: &RunInfo) -> Option<String> {
 const NO_FAULTS: &str = "no faults were injected";
 
 /// Whether a run had no faults. For a bare history, that is unknown.
-fn had_no_faults(run_verdict: &RunVerdict) -> bool {
+fn had_no_faults(run_verdict: &Judgement) -> bool {
     is_run(run_verdict) && run_verdict.faults.is_empty()
 }
 
 /// Summarises the reason for the verdict in a line.
-fn reason(run_verdict: &RunVerdict) -> String {
+fn reason(run_verdict: &Judgement) -> String {
     let Some(check) = decisive(run_verdict) else {
         let holds = qualified_pass(run_verdict).unwrap_or_else(|| "every check holds".into());
         return if had_no_faults(run_verdict) { format!("{holds}; {NO_FAULTS}") } else { holds };
@@ -265,14 +265,14 @@ fn reason(run_verdict: &RunVerdict) -> String {
 }
 
 /// Names the first anomaly that a check has found, unless its detail does.
-fn anomaly(run_verdict: &RunVerdict, check: &Report) -> Option<String> {
+fn anomaly(run_verdict: &Judgement, check: &CheckReport) -> Option<String> {
     let story = Story::of(run_verdict, &[]);
     let entry = story.entries.iter().find(|entry| entry.check == check.name)?;
     if check.detail.contains(&entry.group.kind) { None } else { entry.anomaly() }
 }
 
 /// Describes a pass of a run in which a skipped check does not hold.
-fn qualified_pass(run_verdict: &RunVerdict) -> Option<String> {
+fn qualified_pass(run_verdict: &Judgement) -> Option<String> {
     if run_verdict.verdict != Verdict::Valid {
         return None;
     }
@@ -281,12 +281,12 @@ fn qualified_pass(run_verdict: &RunVerdict) -> Option<String> {
 }
 
 /// Returns the last line of every report. (If the harness failed, there is no verdict: exit 4.)
-fn cause(run_verdict: &RunVerdict) -> String {
+fn cause(run_verdict: &Judgement) -> String {
     qualified_pass(run_verdict).unwrap_or_else(|| culprit(run_verdict).into())
 }
 
 /// Names the verdict, and says so if it is due only to unavailability or to a slow host.
-fn culprit(run_verdict: &RunVerdict) -> &'static str {
+fn culprit(run_verdict: &Judgement) -> &'static str {
     let worst = run_verdict.checks.iter().filter(|check| check.verdict == run_verdict.verdict);
     match run_verdict.verdict {
         Verdict::Valid => "pass",
@@ -312,8 +312,8 @@ fn culprit(run_verdict: &RunVerdict) -> &'static str {
 
 /// Says what was checked of a history that stands alone. It may be any history of any system, so
 /// nothing is claimed about the system's other guarantees.
-fn finding(run_verdict: &RunVerdict) -> String {
-    let decisive = |check: &&Report| {
+fn finding(run_verdict: &Judgement) -> String {
+    let decisive = |check: &&CheckReport| {
         check.verdict == run_verdict.verdict && Class::of(check).is_about_system()
     };
     let names: Vec<_> =

@@ -1,14 +1,14 @@
 //! The labelled lines that every report shows below the verdict.
 
-use checker::analysis::{RunVerdict, Unknown};
-use checker::properties::faults_effective;
+use checker::analysis::{Judgement, Unknown};
 use checker::report::Warning;
+use checker::run_checks::faults_effective;
 use checker::verdict::Verdict;
 
 use super::{decisive, next_step, seconds};
 
 /// Returns each remark with its label.
-pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
+pub(super) fn remarks(verdict: &Judgement) -> impl Iterator<Item = (&'static str, String)> {
     let mut remarks = Vec::new();
     remarks.extend(failed_hook(verdict).map(|detail| ("hook", detail.clone())));
     remarks.extend(damaged_files(verdict).map(|files| ("damaged", files)));
@@ -26,14 +26,14 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
 }
 
 /// A run that fails shows only its violation, which a mistake in the system file may disguise.
-fn doubt_beside_violation(verdict: &RunVerdict) -> Option<String> {
+fn doubt_beside_violation(verdict: &Judgement) -> Option<String> {
     let doubt = verdict.checks.iter().find(|check| check.attachments.doubts_system_file)?;
     let has_failed = verdict.verdict == Verdict::Invalid;
     has_failed.then(|| format!("{}; try the file with `faultline doctor`", doubt.detail))
 }
 
 /// Names the faults of `one_of` that a rule never injected. A bug may need just these.
-fn never_injected(verdict: &RunVerdict) -> Option<String> {
+fn never_injected(verdict: &Judgement) -> Option<String> {
     let check = verdict.check(faults_effective::NAME)?;
     let mut rules = Vec::new();
     for (rule, faults) in &check.attachments.never_injected {
@@ -46,7 +46,7 @@ fn never_injected(verdict: &RunVerdict) -> Option<String> {
 }
 
 /// Names the incidents of a pass after which the system was not compared with its baseline.
-fn not_compared(verdict: &RunVerdict) -> Option<String> {
+fn not_compared(verdict: &Judgement) -> Option<String> {
     if verdict.verdict != Verdict::Valid {
         return None;
     }
@@ -62,14 +62,14 @@ fn not_compared(verdict: &RunVerdict) -> Option<String> {
 }
 
 /// Describes a hook that failed, unless the headline does. It may explain a violation.
-fn failed_hook(verdict: &RunVerdict) -> Option<&String> {
+fn failed_hook(verdict: &Judgement) -> Option<&String> {
     let check = verdict.checks.iter().find(|check| check.attachments.failed_hook.is_some())?;
     (decisive(verdict)?.name != check.name).then_some(&check.detail)
 }
 
 /// Names the files that the last power loss before the first violation damaged. An unknown verdict
 /// has those of the last power loss.
-fn damaged_files(verdict: &RunVerdict) -> Option<String> {
+fn damaged_files(verdict: &Judgement) -> Option<String> {
     if verdict.verdict == Verdict::Valid {
         return None;
     }
@@ -84,14 +84,14 @@ fn damaged_files(verdict: &RunVerdict) -> Option<String> {
 }
 
 /// `12 × read (info): no such key`
-fn common_error(verdict: &RunVerdict) -> Option<String> {
+fn common_error(verdict: &Judgement) -> Option<String> {
     let error = Unknown::of(verdict)?.common_error()?;
     let kinds = Vec::from_iter(error.operations.keys().map(String::as_str)).join(", ");
     Some(format!("{} × {kinds} ({}): {}", error.count(), error.outcome, error.reason))
 }
 
 /// An allowed error may be a bug, which matters unless the run has found one.
-fn allowed_errors(verdict: &RunVerdict) -> impl Iterator<Item = &String> {
+fn allowed_errors(verdict: &Judgement) -> impl Iterator<Item = &String> {
     let checks = verdict.checks.iter().filter(|_| verdict.verdict != Verdict::Invalid);
     checks.flat_map(|check| &check.attachments.allowed_errors)
 }
@@ -104,7 +104,7 @@ mod tests {
     use super::super::tests::{info, run_verdict};
     use super::*;
 
-    fn shown(verdict: &RunVerdict) -> String {
+    fn shown(verdict: &Judgement) -> String {
         short(Some(&info()), None, verdict, &Screen { width: 120, height: None, colours: false })
     }
 

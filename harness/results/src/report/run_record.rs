@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::report::Warning;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::console::Screen;
@@ -52,7 +52,7 @@ pub enum Outcome {
         /// The run directory.
         directory: PathBuf,
         info: Box<RunInfo>,
-        run_verdict: RunVerdict,
+        run_verdict: Judgement,
     },
     /// The run itself failed, for this reason.
     Failed(String),
@@ -79,7 +79,7 @@ impl RunRecord {
         Ok(())
     }
 
-    pub(super) fn run_verdict(&self) -> Option<&RunVerdict> {
+    pub(super) fn run_verdict(&self) -> Option<&Judgement> {
         let Outcome::Checked { run_verdict, .. } = &self.outcome else { return None };
         Some(run_verdict)
     }
@@ -198,7 +198,7 @@ pub(super) fn conclusion_word(conclusion: Conclusion) -> &'static str {
 }
 
 /// Returns a verdict in one line. `subject` names what was checked.
-pub fn result_line(run_verdict: &RunVerdict, subject: &str, screen: &Screen) -> String {
+pub fn result_line(run_verdict: &Judgement, subject: &str, screen: &Screen) -> String {
     let word = word(run_verdict.verdict);
     let is_plain = qualified_pass(run_verdict).is_none();
     let line = match run_verdict.verdict {

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::console::{Screen, counted};
 use faultline_base::output_file;
@@ -337,7 +336,7 @@ fn snapshots(summary: &Summary) -> Option<String> {
 pub(super) fn time_fractions(summary: &Summary) -> impl Iterator<Item = (&str, f64, f64)> {
     let all = summary.time.values().sum::<f64>().max(1.0);
     let mut parts = Vec::from_iter(&summary.time);
-    parts.shared_sort_by(|(_, a), (_, b)| b.total_cmp(a));
+    parts.sort_by(|(_, a), (_, b)| b.total_cmp(a));
     parts.into_iter().map(move |(name, seconds)| (*name, *seconds, 100.0 * seconds / all))
 }
 

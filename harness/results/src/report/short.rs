@@ -3,8 +3,7 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
-use checker::analysis::RunVerdict;
-use checker::sort::SharedSort;
+use checker::analysis::Judgement;
 use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};
 use faultline_base::run_directory::RunInfo;
@@ -32,7 +31,7 @@ const FAULT_CHARS_MIN: usize = 24;
 pub fn short(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    verdict: &RunVerdict,
+    verdict: &Judgement,
     screen: &Screen,
 ) -> String {
     let info = info.map(sanitize::texts);
@@ -58,7 +57,7 @@ pub fn short(
 }
 
 /// Formats the incidents and the violations in so many lines, if that is possible.
-fn body(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Screen) -> String {
+fn body(story: &Story<'_>, verdict: &Judgement, lines: usize, screen: &Screen) -> String {
     // Reserve a few lines for the table, fit the violations, and give the table what they leave.
     let for_table = height(&incidents(story, TABLE_LINES.min(lines / 3), screen), screen);
     let violations = violations(story, verdict, lines.saturating_sub(for_table), screen);
@@ -92,7 +91,7 @@ fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> Stri
 /// Formats as many incidents as fit: first those with a remark, then the longest outages.
 fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
     let mut ranked = Vec::from_iter(&story.incidents);
-    ranked.shared_sort_by_key(|row| {
+    ranked.sort_by_key(|row| {
         (!row.has_first_violation, row.remarks().is_empty(), Reverse(row.incident.write_gap_ns))
     });
 
@@ -100,7 +99,7 @@ fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
     let mut text = String::new();
     for count in (1..=ranked.len().min(lines.max(1))).rev() {
         let mut rows = ranked[..count].to_vec();
-        rows.shared_sort_by_key(|row| row.number);
+        rows.sort_by_key(|row| row.number);
         text = table(&rows, screen);
         if count < ranked.len() {
             text += &format!(
@@ -160,13 +159,11 @@ fn cut(text: &str, chars_max: usize) -> String {
 }
 
 /// Proves the earliest violation, and names the other kinds.
-fn violations(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Screen) -> String {
+fn violations(story: &Story<'_>, verdict: &Judgement, lines: usize, screen: &Screen) -> String {
     let Some((first, others)) = story.entries.split_first() else { return String::new() };
     let mut others = Vec::from_iter(others);
     // Kinds of the decisive check come first, because the line of the verdict names it.
-    others.shared_sort_by_key(|entry| {
-        decisive(verdict).is_none_or(|check| check.name != entry.check)
-    });
+    others.sort_by_key(|entry| decisive(verdict).is_none_or(|check| check.name != entry.check));
     let head = format!("\n{}", entry(first, 3, screen));
     let room = lines.saturating_sub(height(&head, screen));
     // The proof keeps at least half of the room.
@@ -216,7 +213,7 @@ fn fitted(text: &str, lines: usize, screen: &Screen) -> String {
 fn closing(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    verdict: &RunVerdict,
+    verdict: &Judgement,
     remark_lines: usize,
     screen: &Screen,
 ) -> String {
@@ -243,7 +240,7 @@ fn closing(
 
 /// Formats the verdict and its reason. Only the first line is painted, because the reason may quote
 /// a word such as `PASS`.
-fn headline(verdict: &RunVerdict, lines_max: usize, screen: &Screen) -> String {
+fn headline(verdict: &Judgement, lines_max: usize, screen: &Screen) -> String {
     let word = word(verdict.verdict);
     let text = wrapped(&format!("{word}  {}", reason(verdict)), word.len() + 2, lines_max, screen);
     let (first, rest) = text.split_once('\n').unwrap_or_default();
@@ -251,7 +248,7 @@ fn headline(verdict: &RunVerdict, lines_max: usize, screen: &Screen) -> String {
 }
 
 /// Counts the checks and the operations.
-pub(super) fn totals(verdict: &RunVerdict) -> String {
+pub(super) fn totals(verdict: &Judgement) -> String {
     let with = |result| skipped::counted(verdict).filter(|check| check.verdict == result).count();
     let mut text = format!("{} passed", counted(with(Verdict::Valid) as u64, "check"));
     let others = [
@@ -271,14 +268,14 @@ pub(super) fn totals(verdict: &RunVerdict) -> String {
 
 #[cfg(test)]
 mod tests {
-    use checker::properties::incidents::Incident;
+    use checker::run_checks::incidents::Incident;
 
     use super::super::tests::{info, run_verdict};
     use super::*;
 
     const SECOND: u64 = 1_000_000_000;
 
-    fn with_incidents(verdict: Verdict, count: u64) -> RunVerdict {
+    fn with_incidents(verdict: Verdict, count: u64) -> Judgement {
         let mut verdict = run_verdict(verdict);
         for number in 1..=count {
             let mut incident = Incident::default();
@@ -293,7 +290,7 @@ mod tests {
         verdict
     }
 
-    fn shown(verdict: &RunVerdict, width: u16) -> (String, usize) {
+    fn shown(verdict: &Judgement, width: u16) -> (String, usize) {
         let screen = Screen { width, height: None, colours: false };
         let text = short(Some(&info()), Some(Path::new("runs/x")), verdict, &screen);
         let height = height(&text, &screen);

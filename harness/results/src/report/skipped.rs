@@ -1,8 +1,8 @@
 //! How reports show the checks that a workload leaves out.
 
-use checker::analysis::RunVerdict;
-use checker::properties::skipped_checks;
-use checker::report::Report;
+use checker::analysis::Judgement;
+use checker::report::CheckReport;
+use checker::run_checks::skipped_checks;
 use checker::verdict::Verdict;
 
 use super::word;
@@ -22,14 +22,14 @@ impl Row {
 }
 
 /// Returns the checks that count for the verdict.
-pub(super) fn counted(run_verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
+pub(super) fn counted(run_verdict: &Judgement) -> impl Iterator<Item = &CheckReport> {
     run_verdict.checks.iter().filter(|check| check.name != skipped_checks::NAME)
 }
 
 /// Returns the table of checks. The skipped ones come last, and those that hold share a row.
-pub(super) fn rows(run_verdict: &RunVerdict) -> Vec<Row> {
+pub(super) fn rows(run_verdict: &Judgement) -> Vec<Row> {
     let row = |verdict, name: &str, detail| Row { verdict, name: name.into(), detail };
-    let counts = |check: &Report| row(Some(check.verdict), &check.name, check.detail.clone());
+    let counts = |check: &CheckReport| row(Some(check.verdict), &check.name, check.detail.clone());
     let mut rows: Vec<_> = counted(run_verdict).map(counts).collect();
     let (valid, others): (Vec<_>, Vec<_>) =
         run_verdict.skipped().partition(|check| check.verdict == Verdict::Valid);
@@ -46,7 +46,7 @@ pub(super) fn rows(run_verdict: &RunVerdict) -> Vec<Row> {
 }
 
 /// Describes the result of a skipped check.
-pub(super) fn result(check: &Report) -> String {
+pub(super) fn result(check: &CheckReport) -> String {
     let first = check.violations.first().map(|first| format!("; first: {}", first.summary));
     let state = state(check.verdict);
     let first = first.unwrap_or_default();
@@ -54,7 +54,7 @@ pub(super) fn result(check: &Report) -> String {
 }
 
 /// Names the skipped checks with the worst result, unless all hold. A pass says less then.
-pub(super) fn caveat(run_verdict: &RunVerdict) -> Option<String> {
+pub(super) fn caveat(run_verdict: &Judgement) -> Option<String> {
     let worst =
         run_verdict.skipped().map(|check| check.verdict).max().filter(|v| *v != Verdict::Valid)?;
     let names = names(run_verdict.skipped().filter(|check| check.verdict == worst));
@@ -69,6 +69,6 @@ fn state(verdict: Verdict) -> &'static str {
     }
 }
 
-fn names<'a>(checks: impl IntoIterator<Item = &'a Report>) -> String {
+fn names<'a>(checks: impl IntoIterator<Item = &'a CheckReport>) -> String {
     checks.into_iter().map(|check| check.name.as_str()).collect::<Vec<_>>().join(", ")
 }

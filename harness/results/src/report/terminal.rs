@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::report::{OperationReport, Violation};
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use faultline_base::console::Screen;
@@ -26,7 +26,7 @@ const REASONS_MAX: usize = 5;
 pub fn terminal(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     screen: &Screen,
 ) -> String {
     let info = info.map(sanitize::texts);
@@ -93,7 +93,7 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
 const WORDS: [(&str, &str); 5] =
     [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("FLAKY", "1;33"), ("ERROR", "1;31")];
 
-fn faults(run_verdict: &RunVerdict, screen: &Screen) -> String {
+fn faults(run_verdict: &Judgement, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);
     for fault in &run_verdict.faults {
         let effect = if run_verdict.is_without_effect(fault) {
@@ -107,7 +107,7 @@ fn faults(run_verdict: &RunVerdict, screen: &Screen) -> String {
     table.trim_fmt()
 }
 
-fn operations(run_verdict: &RunVerdict, screen: &Screen) -> String {
+fn operations(run_verdict: &Judgement, screen: &Screen) -> String {
     let mut table = table(&["operation", "ok", "fail", "info"], screen);
     for (name, counts) in &run_verdict.operations {
         table.add_row([
@@ -121,7 +121,7 @@ fn operations(run_verdict: &RunVerdict, screen: &Screen) -> String {
 }
 
 /// Lists the most frequent reasons why operations did not succeed.
-fn failures(run_verdict: &RunVerdict, screen: &Screen) -> String {
+fn failures(run_verdict: &Judgement, screen: &Screen) -> String {
     if run_verdict.failures.is_empty() {
         return String::new();
     }
@@ -138,7 +138,7 @@ fn failures(run_verdict: &RunVerdict, screen: &Screen) -> String {
     format!("\n{}{more}\n", table.trim_fmt())
 }
 
-fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict, screen: &Screen) -> String {
+fn checks(info: Option<&RunInfo>, run_verdict: &Judgement, screen: &Screen) -> String {
     let mut table = table(&["verdict", "check", "details"], screen);
     for row in skipped::rows(run_verdict) {
         table.add_row([row.word(), &row.name, &row.detail]);
@@ -200,7 +200,7 @@ fn operation_cells(operation: &OperationReport) -> Vec<String> {
 fn closing(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     screen: &Screen,
 ) -> String {
     let verdict = format!("{}  {}", word(run_verdict.verdict), reason(run_verdict));

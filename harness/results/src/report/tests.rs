@@ -1,7 +1,7 @@
-use std::collections::BTreeMap;
+use checker::report::{Fingerprint, Violation};
 
-use checker::report::{Fingerprint, OperationReport, Violation};
-use checker::verdict::{FailureReason, FaultReport, OutcomeCounts};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 use super::*;
 
@@ -9,58 +9,46 @@ pub(super) fn info() -> RunInfo {
     RunInfo::sample("leader-storm")
 }
 
-fn check(name: &str, verdict: Verdict, detail: &str) -> Report {
-    Report::new(name, verdict, detail)
+fn check(name: &str, verdict: Verdict, detail: &str) -> CheckReport {
+    CheckReport::new(name, verdict, detail)
+}
+
+fn from_json<T: DeserializeOwned>(json: Value) -> T {
+    serde_json::from_value(json).unwrap()
 }
 
 /// The result of a run with this verdict, from a check that is called `linearizable`.
-pub(super) fn run_verdict(verdict: Verdict) -> RunVerdict {
+pub(super) fn run_verdict(verdict: Verdict) -> Judgement {
     let mut linearizable = check("linearizable", verdict, "8 keys, 2 <b> & \"more\"");
     if verdict == Verdict::Invalid {
-        linearizable.violations.push(Violation {
-            fingerprint: Fingerprint::new("stale read"),
-            summary: "key k3: stale read at 2.000 s: <script>alert(1)</script>".into(),
-            time: Some(2_000_000_000),
-            key: Some("k3".into()),
-            explanation: vec!["Written by process 1.".into(), "Replaced by process 2.".into()],
-            operations: vec![OperationReport {
-                process: 4,
-                node: Some("n1".into()),
-                operation: "read -> 17".into(),
-                outcome: "ok".into(),
-                invoked: 1_900_000_000,
-                completed: Some(2_000_000_000),
-                source: None,
-            }],
-            cycle: vec![],
-            outage: None,
-        });
+        linearizable.violations.push(
+            Violation::new(
+                Fingerprint::new("stale read"),
+                "key k3: stale read at 2.000 s: <script>alert(1)</script>".into(),
+                vec!["Written by process 1.".into(), "Replaced by process 2.".into()],
+            )
+            .at(2_000_000_000)
+            .on_key("k3".to_string())
+            .with_operations(vec![from_json(json!({
+                "process": 4, "node": "n1", "operation": "read -> 17", "outcome": "ok",
+                "invoked": 1_900_000_000, "completed": 2_000_000_000,
+            }))]),
+        );
     }
-    RunVerdict {
-        verdict,
-        checks: vec![linearizable, check("election-safety", Verdict::Valid, "one leader a term")],
-        faults: vec![FaultReport {
-            id: "f1".into(),
-            kind: "partition".into(),
-            action: "isolate leader n2 (term 4)".into(),
-            began: Some(1_000_000_000),
-            ended: Some(2_500_000_000),
-            effective: verdict != Verdict::Unknown,
-            effect: "57 packets dropped on 8 links".into(),
+    let mut judgement: Judgement = from_json(json!({
+        "verdict": verdict,
+        "checks": [],
+        "faults": [{
+            "id": "f1", "kind": "partition", "action": "isolate leader n2 (term 4)",
+            "began": 1_000_000_000, "ended": 2_500_000_000_u64,
+            "effective": verdict != Verdict::Unknown, "effect": "57 packets dropped on 8 links",
         }],
-        operations: BTreeMap::from([(
-            "read".to_string(),
-            OutcomeCounts { ok: 5, fail: 2, info: 1 },
-        )]),
-        failures: vec![FailureReason {
-            reason: "not the leader".into(),
-            outcome: "fail".into(),
-            operations: BTreeMap::from([("read".to_string(), 2)]),
-        }],
-        incidents: Vec::new(),
-        allowed_warnings: Vec::new(),
-        warnings: Vec::new(),
-    }
+        "operations": { "read": { "ok": 5, "fail": 2, "info": 1 } },
+        "failures": [{ "reason": "not the leader", "outcome": "fail", "operations": { "read": 2 } }],
+    }));
+    judgement.checks =
+        vec![linearizable, check("election-safety", Verdict::Valid, "one leader a term")];
+    judgement
 }
 
 #[test]
@@ -72,7 +60,7 @@ fn hostile_text_forges_no_line_in_any_report() {
     checked.checks[0].violations[0].explanation = vec![FORGED.into(), "y".repeat(1 << 20)];
     checked.checks[0].violations[0].operations[0].node = Some(FORGED.into());
     checked.faults[0].action = FORGED.into();
-    checked.operations.insert(FORGED.into(), OutcomeCounts { ok: 1, fail: 0, info: 0 });
+    checked.operations.insert(FORGED.into(), from_json(json!({ "ok": 1, "fail": 0, "info": 0 })));
     let hostile = RunInfo { command: format!("run ```{FORGED}"), ..info() };
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
@@ -130,7 +118,7 @@ fn every_report_of_a_run_without_faults_says_that_nothing_was_broken() {
     let idle = run_verdict.clone();
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
-    let reports = |run_verdict: &RunVerdict| {
+    let reports = |run_verdict: &Judgement| {
         let limits = InputLimits::default();
         let page = html::page(dir.path(), Some(&info), "", run_verdict, &limits.into()).unwrap();
         let shown = terminal(Some(&info), None, run_verdict, &screen);

@@ -178,11 +178,10 @@ async fn compare(State(server): State<Arc<Server>>, parameters: Parameters) -> R
 }
 
 fn limits() -> InputLimits {
-    InputLimits {
-        bytes: HISTORY_BYTES_MAX,
-        bytes_in_memory: HISTORY_BYTES_MAX,
-        ..InputLimits::default()
-    }
+    let mut limits = InputLimits::default();
+    limits.bytes = HISTORY_BYTES_MAX;
+    limits.bytes_in_memory = HISTORY_BYTES_MAX;
+    limits
 }
 
 /// Why there is no page.

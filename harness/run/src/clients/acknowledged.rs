@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use checker::history::EventType;
-use checker::properties::eventual_counter::PossibleSums;
+use checker::history_checks::eventual_counter::PossibleSums;
 use faultline_spec::plan::{Action, Operation, StreamStep};
 use faultline_systems::Outcome;
 use serde_json::Value;

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use checker::history::NOT_UNDERSTOOD;
 use checker::history::{Cause, EventType};
-use checker::properties::delivery::Guarantee;
-use checker::properties::evidence::ZERO_AS_MISSING;
-use checker::sort::SharedSort;
+use checker::history_checks::delivery::Guarantee;
+use checker::run_checks::evidence::ZERO_AS_MISSING;
 use faultline_spec::plan::{
     Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
     preparations,
@@ -60,7 +59,7 @@ impl ClientPool {
             });
         }
         let mut clients = connecting.join_all().await;
-        clients.shared_sort_by_key(|(index, _)| *index);
+        clients.sort_by_key(|(index, _)| *index);
         clients.into_iter().map(|(_, client)| client).collect()
     }
 

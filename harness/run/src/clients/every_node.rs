@@ -7,7 +7,6 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use checker::history::EventType;
-use checker::sort::SharedSort;
 use faultline_spec::plan::{Operation, final_steps, last_changes};
 use faultline_spec::workload::{Routing, Workload};
 use serde_json::Value;
@@ -177,7 +176,7 @@ async fn read_all(
         });
     }
     let mut done = reading.join_all().await;
-    done.shared_sort_by_key(|(index, ..)| *index);
+    done.sort_by_key(|(index, ..)| *index);
     done.into_iter().map(|(_, reader, responses)| (reader, responses)).unzip()
 }
 

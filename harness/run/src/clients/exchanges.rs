@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use checker::history::{Cause, EventType};
 use checker::nemesis::Note;
-use checker::properties::client_errors::Exchange;
+use checker::run_checks::client_errors::Exchange;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::Outcome;
 use faultline_systems::transcript::{Part, Transcript};

@@ -7,7 +7,6 @@ use std::pin::pin;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, NodeLine, Note, ProcessEnd};
-use checker::sort::SharedSort;
 use faultline_base::recorder::Line;
 
 use super::injection::Threat;
@@ -162,7 +161,7 @@ impl FaultInjector {
         let mut suspects: Vec<_> =
             self.active.iter_mut().map(|active| &mut active.injected).collect();
         // Ask faults with disk errors first: they are a likelier cause than a slow or full disk.
-        suspects.shared_sort_by_key(|suspect| suspect.threat() != Threat::BrokenDisk);
+        suspects.sort_by_key(|suspect| suspect.threat() != Threat::BrokenDisk);
         suspects.into_iter().any(|suspect| suspect.explains(exit, follows_contract))
     }
 

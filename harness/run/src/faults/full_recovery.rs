@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::baseline::RATE_PERIOD;
+use checker::timeline::baseline::RATE_PERIOD;
 use faultline_base::recorder::Recorder;
 use faultline_systems::System;
 use tokio::time::{Instant, sleep, sleep_until};

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::baseline::EXTRA_WAIT;
-use checker::sort::SharedSort;
+use checker::timeline::baseline::EXTRA_WAIT;
 use faultline_base::random::stream;
 use faultline_base::recorder::Line;
 use faultline_spec::plan::{Condition, Occurrence, PlannedFault, Step};
@@ -334,9 +333,7 @@ impl OccurrenceTask {
     /// Names the nodes of a step. The leader comes first, because `any` could take its node.
     async fn give_names(&mut self, step: &Step, seed: u64) -> Result<(), String> {
         let mut names = Vec::from_iter(&step.names);
-        names.shared_sort_by_key(|(_, target)| {
-            !matches!(target, Target::Leader | Target::LeaderOf(_))
-        });
+        names.sort_by_key(|(_, target)| !matches!(target, Target::Leader | Target::LeaderOf(_)));
         for (name, target) in names {
             let found = self.events.find_unnamed(target, stream(seed, name).next_u64());
             let node = timeout(step.within.unwrap_or(TARGET_LIMIT), found).await;

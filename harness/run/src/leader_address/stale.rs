@@ -9,7 +9,7 @@ use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::commands::StaleConnections;
+use checker::run_checks::commands::StaleConnections;
 use faultline_net::Connection;
 use faultline_spec::plan::CLIENTS;
 

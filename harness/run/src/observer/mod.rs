@@ -10,7 +10,6 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use checker::sort::SharedSort;
 use faultline_base::recorder::Recorder;
 use faultline_systems::{KnownLeader, Status, System};
 use tokio::sync::Notify;
@@ -211,7 +210,7 @@ impl Observer {
     /// Returns all nodes whose latest status says that they lead, the newest last.
     pub(crate) fn leaders(&self) -> Vec<Leader> {
         let mut all = Vec::from_iter(leaders(&self.bulletin.board()));
-        all.shared_sort_by_key(|leader| (leader.term, leader.since));
+        all.sort_by_key(|leader| (leader.term, leader.since));
         all
     }
 

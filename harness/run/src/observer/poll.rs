@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
-use checker::properties::roles::Role;
-use checker::properties::shard_leaders::ShardLeaders;
+use checker::timeline::roles::Role;
+use checker::timeline::shard_leaders::ShardLeaders;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::{Monitor, Status};
 use serde_json::json;

@@ -1,10 +1,10 @@
 //! Lets the clients go on after the heal, until the system serves as it did before or has missed
-//! its limit. `checker::properties::baseline` decides both.
+//! its limit. `checker::timeline::baseline` decides both.
 
 use std::time::Duration;
 
-use checker::properties::baseline::{Calm, EXTRA_WAIT, Miss, Throughput, Tracker};
-use checker::properties::host::Host;
+use checker::timeline::baseline::{Calm, EXTRA_WAIT, Miss, Throughput, Tracker};
+use checker::timeline::host::Host;
 use faultline_base::recorder::{Comparisons, Deadline, Line, Recorder};
 use faultline_spec::workload::Workload;
 use serde_json::json;

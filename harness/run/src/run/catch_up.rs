@@ -6,7 +6,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use checker::properties::pauses::WRITES_HELD;
+use checker::timeline::pauses::WRITES_HELD;
 use faultline_base::recorder::Line;
 use faultline_spec::plan::Schedule;
 use faultline_spec::workload::Workload;

@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::analysis::{AnalysisOptions, RunVerdict};
+use checker::analysis::{Judgement, Settings};
 use faultline_base::console::err;
 use faultline_base::run_directory::{RunDirectory, RunInfo, write_json};
 use faultline_spec::objects;
@@ -19,11 +19,9 @@ pub(super) async fn finish(
     options: &Options,
 ) -> anyhow::Result<Finished> {
     let path = directory.path().to_path_buf();
-    let check_options = AnalysisOptions {
-        limits: options.limits,
-        measure_power: options.tests_mutants,
-        ..AnalysisOptions::default()
-    };
+    let mut check_options = Settings::default();
+    check_options.limits = options.limits;
+    check_options.measure_power = options.tests_mutants;
     let task = tokio::task::spawn_blocking(move || {
         let run_verdict = check_run(&path, &mut info, &check_options)?;
         anyhow::Ok((info, run_verdict))
@@ -36,13 +34,12 @@ pub(super) async fn finish(
 pub fn check_run(
     directory: &Path,
     info: &mut RunInfo,
-    options: &AnalysisOptions,
-) -> anyhow::Result<RunVerdict> {
-    let analysis =
-        with_status("checking…", || objects::analyze(directory, &options.clone().into()))?;
-    let run_verdict = analysis.run_verdict().clone();
+    options: &Settings,
+) -> anyhow::Result<Judgement> {
+    let analysis = with_status("checking…", || objects::analyze(directory, &options.clone()))?;
+    let run_verdict = analysis.judgement;
 
-    info.coverage = analysis.judged.coverage;
+    info.coverage = analysis.coverage;
     let is_checked = |name: &String| run_verdict.check(name).is_some();
     info.blind_checks.retain(|name| !is_checked(name));
 

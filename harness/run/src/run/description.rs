@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::analysis::{CheckPlan, Expectations, RUN_FORMAT, RuleExpectation};
-use checker::properties;
-use checker::properties::demands::{ClientKind, Demands, ProgressOf};
-use checker::properties::progress::ProgressLimit;
-use checker::properties::skipped_checks::Skipped;
+use checker::timeline::demands::{ClientKind, Demands, ProgressOf};
+use checker::timeline::plan::{
+    Expectations, ProgressLimit, RUN_FORMAT, RuleExpectation, RunPlan, Skipped,
+};
 use faultline_base::run_directory::RunInfo;
 use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
@@ -55,17 +54,14 @@ pub(super) fn describe(
         command: options.command.clone(),
         started: humantime::format_rfc3339_millis(std::time::SystemTime::now()).to_string(),
         host,
-        nodes: workload.system.node_names(),
         node_binary: binary_info(all)?,
         node_binaries: single.collect::<anyhow::Result<_>>()?,
         next_binary: next.as_deref().map(binary_info).transpose()?,
         images: image_digests(&workload.system)?,
         directory: directory(workload, options),
         planted: options.plant.clone(),
-        check_plan: serde_json::to_value(check_plan(workload, options))?,
-        demands: Some(demands(workload)),
+        plan: plan(workload, options),
         blind_checks: names(&workload.blind_checks()),
-        skipped: skipped(workload),
         coverage: BTreeSet::new(),
     })
 }
@@ -114,36 +110,29 @@ pub(super) fn required_successes(workload: &Workload) -> BTreeMap<String, u64> {
 }
 
 /// Builds the plan for the checker.
-pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
+pub(super) fn plan(workload: &Workload, options: &Options) -> RunPlan {
     let work = &workload.workload;
-    let gap_max = &workload.expect.gap_max;
-    let gap_max_by_operation =
-        gap_max.by_operation.iter().map(|(f, limit)| (f.clone(), nanoseconds(*limit)));
-    let staleness = workload.expect.staleness;
-    let latency_max = &workload.expect.latency_max;
     let mut checks = report_names(workload, &workload.checks());
-    if !latency_max.is_empty() {
-        checks.push(properties::latency::NAME.to_string());
+    if !workload.expect.latency_max.is_empty() {
+        checks.push(checker::history_checks::latency::NAME.to_string());
     }
     let must_recover =
         workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();
     let copies = workload.expect.copies.map(|it| it.of(workload.system.layout().voters().len()));
-    CheckPlan {
+    RunPlan {
         nodes: workload.system.node_names(),
+        simulated: options.simulated,
         model: work.model().to_string(),
         checks,
         optional_checks: names(&workload.optional_checks()),
+        skipped: skipped(workload),
         keys: match &work.custom {
             Some(object) if object.readers().next().is_none() => Vec::new(),
             _ => work.key_names(),
         },
         expect: Expectations {
             ok: required_successes(workload),
-            faults: if options.rules_must_take_effect {
-                rule_expectations(workload)
-            } else {
-                Vec::new()
-            },
+            faults: rule_expectations(workload),
             recovers_within: must_recover.then(|| nanoseconds(recovery_limit(workload))),
             split_votes: workload.expect.split_votes,
             follower_reads: workload.expect.follower_reads,
@@ -152,30 +141,39 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
             progress: progress_limit(workload, options),
             notices: required_detection_rates(workload),
         },
-        options: properties::Options {
-            stable_latency_max: workload.expect.stable_latency.iter().flat_map(quantiles).collect(),
-            latency_max: latency_max.iter().map(|(f, it)| (f.clone(), quantiles(it))).collect(),
-            recovery_max: workload.expect.recovery_max.map(nanoseconds),
-            redelivers_within: workload.expect.redelivers_within.map(nanoseconds),
-            slow_host: Some(nanoseconds(slow_host_limit(workload))),
-            success_share_min: workload.expect.availability.map(|fraction| fraction.0),
-            gap_max: gap_max.all.map(nanoseconds),
-            gap_max_by_operation: gap_max_by_operation.collect(),
-            staleness_max: staleness.and_then(|limit| limit.time).map(nanoseconds),
-            versions_behind_max: staleness.and_then(|limit| limit.versions),
-            ..work.checker_options(workload.system.is_reference())
-        },
+        options: check_options(workload),
+        demands: demands(workload),
     }
 }
 
-/// Returns what the checker needs of a workload beyond its plan.
+/// Returns the options of the checks of histories.
+fn check_options(workload: &Workload) -> checker::Options {
+    let expect = &workload.expect;
+    let mut options = workload.workload.checker_options(workload.system.is_reference());
+    options.stable_latency_max = expect.stable_latency.iter().flat_map(quantiles).collect();
+    options.latency_max =
+        expect.latency_max.iter().map(|(f, it)| (f.clone(), quantiles(it))).collect();
+    options.recovery_max = expect.recovery_max.map(nanoseconds);
+    options.redelivers_within = expect.redelivers_within.map(nanoseconds);
+    options.slow_host = Some(nanoseconds(slow_host_limit(workload)));
+    options.success_share_min = expect.availability.map(|fraction| fraction.0);
+    options.gap_max = expect.gap_max.all.map(nanoseconds);
+    let by_operation = expect.gap_max.by_operation.iter();
+    options.gap_max_by_operation =
+        by_operation.map(|(f, it)| (f.clone(), nanoseconds(*it))).collect();
+    options.staleness_max = expect.staleness.and_then(|limit| limit.time).map(nanoseconds);
+    options.versions_behind_max = expect.staleness.and_then(|limit| limit.versions);
+    options
+}
+
+/// Returns the part of the plan that the history gets a copy of.
 pub(super) fn demands(workload: &Workload) -> Demands {
     // Every key is listed, so that a new one does not compile until some check gets it.
     let workload::Expectations {
         progress,
         recovers_to,
         allow_warnings,
-        // These are in the released plan.
+        // These are in other parts of the plan.
         ok: _,
         faults: _,
         recovers_within: _,
@@ -209,8 +207,6 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         routed: is_routed(workload),
         recovers_to: recovers_to.map(|fraction| fraction.0),
         allowed_warnings: allow_warnings.iter().map(|name| name.0).collect(),
-        at_least_once: workload.workload.may_repeat_sends(),
-        compacted: workload.workload.compacted,
         client: client_kind(workload),
     }
 }
@@ -235,10 +231,9 @@ pub(super) fn is_routed(workload: &Workload) -> bool {
 
 /// Returns the names of the required and the optional checks that the workload skips.
 fn skipped(workload: &Workload) -> Skipped {
-    let mut skipped = Skipped::default();
-    [skipped.checks, skipped.optional_checks] =
+    let [checks, optional_checks] =
         workload.skipped_checks().map(|checks| report_names(workload, &checks));
-    skipped
+    Skipped { checks, optional_checks }
 }
 
 /// Returns the names of checks in reports. The transaction check has its consistency model's name.

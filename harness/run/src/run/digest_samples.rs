@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::DIGEST_SAMPLE;
+use checker::run_checks::state_digests::SAMPLE as DIGEST_SAMPLE;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::file::SystemFile;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::history::Access;
-use checker::properties::APPLIED_INDEX;
+use checker::run_checks::state_digests::APPLIED_INDEX;
 use faultline_base::recorder::Line;
 use faultline_base::sanitize::shortened;
 use faultline_spec::workload::Workload;

@@ -1,6 +1,6 @@
 //! Connects a run with the address of its leader.
 
-use checker::properties::commands::StaleConnections;
+use checker::run_checks::commands::StaleConnections;
 use faultline_base::console::err;
 use faultline_base::recorder::Line;
 use faultline_base::sanitize;

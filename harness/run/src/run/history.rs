@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
-use checker::analysis::AnalysisOptions;
+use checker::analysis::Settings;
 use checker::nemesis::{FaultLine, Note};
 use checker::online::Checker;
 use faultline_base::recorder::{Line, Recorder};
@@ -14,7 +14,7 @@ use faultline_spec::workload::Workload;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::description::{check_plan, demands};
+use super::description::plan;
 use super::limits::slow_host_limit;
 use super::monitors::Monitors;
 use super::{Options, Run};
@@ -150,11 +150,10 @@ fn schedule(workload: &Workload, seed: u64, recorder: &Recorder) -> Schedule {
 fn watch(run: &Run<'_>, recorder: &Recorder, reaction: Reaction) -> anyhow::Result<Watch> {
     let Run { workload, options, directory, .. } = *run;
     let object = workload.workload.custom.as_ref().map(ObjectFile::for_checker);
-    let check_options =
-        AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
-    let plan = check_plan(workload, options);
-    let demands = demands(workload);
-    let checker = Checker::with_demands(&plan, &demands, &directory.traces(), &check_options);
+    let mut check_options = Settings::default();
+    check_options.limits = options.limits;
+    check_options.object = object;
+    let checker = Checker::of_run(&plan(workload, options), &directory.traces(), &check_options);
 
     let (watch, feed) = Watch::start(checker.map_err(anyhow::Error::msg)?, reaction);
     recorder.feed(feed);

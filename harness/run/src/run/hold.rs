@@ -8,7 +8,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::Duration;
 
-use checker::analysis::AnalysisOptions;
+use checker::analysis::Settings;
 use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::run_directory::RunDirectory;
@@ -67,10 +67,11 @@ impl Held {
 /// run that passes so far has yet to record its shutdown.
 pub(super) fn has_failed(directory: &RunDirectory, end: &Value, options: &Options) -> bool {
     let copy = directory.file("preview");
-    let check_options = AnalysisOptions { limits: options.limits, ..AnalysisOptions::default() };
+    let mut check_options = Settings::default();
+    check_options.limits = options.limits;
     let verdict = block_in_place(|| {
         copy_with_end(&directory.path().canonicalize()?, &copy, end)?;
-        anyhow::Ok(objects::analyze(&copy, &check_options.into())?.judged.judgement.verdict)
+        anyhow::Ok(objects::analyze(&copy, &check_options)?.judgement.verdict)
     });
     let _ = fs::remove_dir_all(&copy);
     if let Err(error) = &verdict {

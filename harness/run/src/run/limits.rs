@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::properties::baseline::{DEFAULT_LIMIT, EXTRA_WAIT};
+use checker::timeline::baseline::{DEFAULT_LIMIT, EXTRA_WAIT};
 use faultline_spec::plan::Action;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::ClientSpec;

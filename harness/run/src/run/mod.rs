@@ -43,7 +43,7 @@ mod simulate;
 mod test_bed;
 
 use anyhow::Context;
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::recorder::Recorder;
@@ -69,7 +69,7 @@ use crate::cluster::OptionalDisks;
 pub struct Finished {
     pub directory: RunDirectory,
     pub info: RunInfo,
-    pub run_verdict: RunVerdict,
+    pub run_verdict: Judgement,
 }
 
 /// Runs a workload and checks its history. Returns an error if the run itself failed (exit 4).

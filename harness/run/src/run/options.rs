@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::mpsc;
 
-use checker::analysis::{Limits, RunVerdict};
+use checker::analysis::{Judgement, Limits};
 use checker::verdict::Verdict;
 use faultline_base::harness_mutant::HarnessMutant;
 use faultline_os::processes::Programs;
@@ -53,14 +53,11 @@ pub struct Options {
     pub schedule: Option<Schedule>,
     /// The directory in which runs share prepared clusters. Without it, each forms its own.
     pub prepared: Option<PathBuf>,
-    /// Whether each rule of the workload must take effect. Old schedules do not name the rules of
-    /// their faults.
-    pub rules_must_take_effect: bool,
 }
 
 impl Options {
     /// Whether a run with this verdict gets a report page.
-    pub fn reports(&self, run_verdict: &RunVerdict) -> bool {
+    pub fn reports(&self, run_verdict: &Judgement) -> bool {
         self.reports_passes || run_verdict.verdict != Verdict::Valid
     }
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use checker::analysis::Class;
-use checker::properties::{node_logs, nodes_alive};
+use checker::run_checks::{node_logs, nodes_alive};
 use checker::verdict::Verdict;
 use faultline_os::resources::ResourceWatch;
 use faultline_spec::workload::Workload;

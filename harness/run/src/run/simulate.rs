@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::analysis::AnalysisOptions;
+use checker::analysis::Settings;
 use faultline_spec::workload::Workload;
 use rustix::time::{ClockId, clock_gettime};
 use tokio_util::sync::CancellationToken;
@@ -37,11 +37,9 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     let (directory, mut info) = recorded?;
     let recording = thread_time() - start;
     // Thousands of runs without a report are not the place to measure each.
-    let check_options = AnalysisOptions {
-        limits: options.limits,
-        measure_power: options.tests_mutants,
-        ..AnalysisOptions::default()
-    };
+    let mut check_options = Settings::default();
+    check_options.limits = options.limits;
+    check_options.measure_power = options.tests_mutants;
     let run_verdict = check_run(directory.path(), &mut info, &check_options)?;
     Ok(Simulated { finished: Finished { directory, info, run_verdict }, virtual_time, recording })
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::commands::{Execution, RESPONSES, Serving, Work};
+use checker::run_checks::commands::{Execution, RESPONSES, Serving, Work};
 use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::Command;
 use serde_json::json;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use checker::properties::commands::{CONTROL, End, Execution, NO_CONTROL};
+use checker::run_checks::commands::{CONTROL, End, Execution, NO_CONTROL};
 use faultline_base::recorder::Line;
 use faultline_os::processes::Family;
 use faultline_systems::system_file::suite::{Command, Data};

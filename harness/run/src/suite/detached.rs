@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::properties::commands::End;
+use checker::run_checks::commands::End;
 use faultline_base::console::err;
 use faultline_systems::system_file::suite::Prefix;
 use tokio_util::sync::CancellationToken;

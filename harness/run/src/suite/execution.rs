@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use checker::nemesis::ProcessEnd;
-use checker::properties::commands::{End, Execution, LEFTOVERS};
+use checker::run_checks::commands::{End, Execution, LEFTOVERS};
 use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::{Command, Prefix};
 use tokio::sync::oneshot;

@@ -5,7 +5,7 @@ use std::process::ExitStatus;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
-use checker::properties::commands::{End, Execution};
+use checker::run_checks::commands::{End, Execution};
 use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_os::session::{Session, Stream, Streams};
 use faultline_systems::system_file::suite::{Command, Prefix};

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checker::properties::commands::Execution;
+use checker::run_checks::commands::Execution;
 
 #[derive(Default)]
 pub(super) struct GracePeriod {

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::pauses::CLIENTS_IDLE;
+use checker::timeline::pauses::CLIENTS_IDLE;
 use faultline_base::recorder::Line;
 use faultline_net::Tap;
 use serde_json::json;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checker::history::{Cause, EventType, Process};
-use checker::properties::commands::{End, Execution};
+use checker::run_checks::commands::{End, Execution};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::logs::LogWriter;
 use faultline_base::sanitize::secrets;

@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::properties::commands::{DOUBT, End, Execution, Outline, Serving};
+use checker::run_checks::commands::{DOUBT, End, Execution, Outline, Serving};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_base::run_directory::logs::LogWriter;

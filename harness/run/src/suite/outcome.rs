@@ -5,7 +5,7 @@ use std::process::ExitStatus;
 use std::sync::LazyLock;
 
 use checker::nemesis::ProcessEnd;
-use checker::properties::commands::End;
+use checker::run_checks::commands::End;
 use faultline_spec::workload::{MayFail, Suite};
 use regex::{Regex, RegexBuilder};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::properties::commands::Execution;
+use checker::run_checks::commands::Execution;
 
 /// The test commands that request faults. A command becomes a *requester* with its first request
 /// before the heal, and stays one in all its executions.

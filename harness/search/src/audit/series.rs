@@ -116,8 +116,8 @@ mod tests {
     use std::path::PathBuf;
     use std::time::Duration;
 
-    use checker::analysis::RunVerdict;
-    use checker::report::Report;
+    use checker::analysis::Judgement;
+    use checker::report::CheckReport;
 
     use super::*;
     use crate::runner::{RunResult, Variant};
@@ -129,7 +129,7 @@ mod tests {
     fn run(seed: u64, exit_code: ExitCode, checked_by: Option<&str>) -> Run {
         let verdict = if exit_code == ExitCode::Valid { Verdict::Valid } else { Verdict::Invalid };
         let result = checked_by.map(|check| {
-            let run_verdict = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
+            let run_verdict = Judgement::of_checks(vec![CheckReport::new(check, verdict, "")]);
             RunResult { directory: PathBuf::new(), run_verdict }
         });
         let took = Duration::from_secs(10);

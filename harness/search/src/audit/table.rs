@@ -2,7 +2,6 @@
 
 use std::fmt::Write;
 
-use checker::sort::SharedSort;
 use faultline_base::console::counted;
 
 use crate::detection::{Detection, Effort, Kind, Tally, upper_bound};
@@ -80,7 +79,7 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
     // Runs and seconds are ranked separately, so they may be those of different bugs.
     let mut quantile_of = |measure: fn(&Effort) -> f64| {
         let value = |effort: &Option<Effort>| effort.as_ref().map_or(f64::INFINITY, measure);
-        efforts.shared_sort_by(|a, b| value(a).total_cmp(&value(b)));
+        efforts.sort_by(|a, b| value(a).total_cmp(&value(b)));
         value(&efforts[rank])
     };
     let runs = quantile_of(|effort| effort.runs as f64);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use checker::sort::SharedSort;
 use faultline_base::sanitize;
 use serde::Serialize;
 
@@ -17,7 +16,7 @@ impl Assertions {
     /// Stands above the lines in reports.
     pub const MEANING: &str = "Runs that reached each assertion:";
 
-    /// Sums up what [`checker::properties::commands::reached`] returns for each run.
+    /// Sums up what [`checker::run_checks::commands::reached`] returns for each run.
     pub fn sum(runs: impl Iterator<Item = BTreeMap<String, bool>>) -> Self {
         let mut sums = Self::default();
         runs.for_each(|run| sums.add(run));
@@ -37,7 +36,7 @@ impl Assertions {
     /// Returns a line for each of the rarest assertions.
     pub fn lines(&self) -> Vec<String> {
         let mut all = Vec::from_iter(&self.0);
-        all.shared_sort_by_key(|(_, runs)| **runs);
+        all.sort_by_key(|(_, runs)| **runs);
         let line = |(message, runs): &(&String, &u64)| match runs {
             0 => format!("none: {}", sanitize::line(message)),
             runs => format!("{runs}: {}", sanitize::line(message)),

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::sort::SharedSort;
 use faultline_base::console::counted;
 
 use super::origin::{Origin, listed};
@@ -95,7 +94,7 @@ fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) 
     let mut campaigns = BTreeMap::<_, BTreeSet<u64>>::new();
     let mut latest = BTreeMap::new();
     let mut plans = Vec::from(plans);
-    plans.shared_sort_by_key(|plan| &plan.origin);
+    plans.sort_by_key(|plan| &plan.origin);
     for plan in plans {
         let Some(Origin { shard, .. }) = plan.origin else { continue };
         latest.insert((&plan.cases, shard), plan);

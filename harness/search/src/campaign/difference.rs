@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use checker::report::is_named_by;
-use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
@@ -135,7 +134,7 @@ fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
             Some(if name == OPERATIONS { 1.0 / ratio } else { ratio })
         };
         let mut ratios: Vec<f64> = pairs.iter().filter_map(ratio).collect();
-        ratios.shared_sort_by(f64::total_cmp);
+        ratios.sort_by(f64::total_cmp);
 
         let interval = median_interval(&ratios);
         let limit = 1.0 + tolerance;

@@ -8,7 +8,6 @@ use checker::report::{
     Warning, WarningKind, is_crash_named_by, is_outage, is_outage_named_by, status_only,
     with_last_lines_only, without_detail, without_signature,
 };
-use checker::sort::SharedSort;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
 
@@ -136,7 +135,7 @@ impl Known {
     /// Moves the known violations of a run to the end, so that a new one is named as its cause.
     pub fn new_first(&self, record: &Record) -> Record {
         let mut sorted = record.clone();
-        sorted.violations.shared_sort_by_key(|violation| self.accepts(record, violation));
+        sorted.violations.sort_by_key(|violation| self.accepts(record, violation));
         sorted
     }
 

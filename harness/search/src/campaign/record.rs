@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use checker::History;
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
+use checker::history_checks::latency;
 use checker::mutation::{self, Noticed};
-use checker::properties::{availability, commands, latency};
-use checker::report::{LoggedCrash, Warning};
-use checker::verdict::{CheckReport, ExitCode, Verdict};
+use checker::report::{CheckReport, LoggedCrash, Warning};
+use checker::run_checks::{availability, commands};
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -99,11 +100,11 @@ impl Record {
         let info = run_directory.as_deref().and_then(|directory| RunInfo::read(directory).ok());
         let faults = run_verdict.into_iter().flat_map(|run_verdict| &run_verdict.faults);
         let faults = faults.filter(|fault| fault.effective).map(|fault| fault.kind.clone());
-        let logged_crashes = run_verdict.into_iter().flat_map(RunVerdict::logged_crashes);
+        let logged_crashes = run_verdict.into_iter().flat_map(Judgement::logged_crashes);
         Self {
             logged_crashes: logged_crashes.cloned().collect(),
             former_fingerprints: run_verdict
-                .map(RunVerdict::former_fingerprints)
+                .map(Judgement::former_fingerprints)
                 .unwrap_or_default(),
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
@@ -176,11 +177,11 @@ impl Record {
     }
 }
 
-fn is_otherwise_unknown(run: &RunVerdict) -> bool {
+fn is_otherwise_unknown(run: &Judgement) -> bool {
     run.verdict == Verdict::Invalid && run.checks.iter().any(|it| it.verdict == Verdict::Unknown)
 }
 
-fn explanations(run_verdict: &RunVerdict) -> BTreeMap<String, Vec<String>> {
+fn explanations(run_verdict: &Judgement) -> BTreeMap<String, Vec<String>> {
     let mut explanations = BTreeMap::new();
     for check in &run_verdict.checks {
         for violation in &check.violations {
@@ -191,13 +192,13 @@ fn explanations(run_verdict: &RunVerdict) -> BTreeMap<String, Vec<String>> {
     explanations
 }
 
-fn skipped_violations(run_verdict: &RunVerdict) -> BTreeSet<String> {
+fn skipped_violations(run_verdict: &Judgement) -> BTreeSet<String> {
     let violated = run_verdict.skipped().filter(|check| check.verdict == Verdict::Invalid);
     violated.map(|check| check.name.clone()).collect()
 }
 
-fn mutation_scores(run_verdict: &RunVerdict) -> BTreeMap<String, Noticed> {
-    let found = mutation::scores_in(&run_verdict.checks).into_iter();
+fn mutation_scores(run_verdict: &Judgement) -> BTreeMap<String, Noticed> {
+    let found = mutation::scores(run_verdict).into_iter();
     found.map(|(kind, score)| (kind.name().to_string(), score)).collect()
 }
 
@@ -221,7 +222,7 @@ fn metrics(result: &RunResult) -> BTreeMap<String, u64> {
     metrics.insert(SUCCEEDED.to_string(), ok);
 
     let gap =
-        run_verdict.check(availability::NAME).and_then(|check| check.metrics.get("longest_gap_ns"));
+        run_verdict.check(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
     if let Some(gap) = gap.and_then(Value::as_u64) {
         metrics.insert("longest_gap_ns".to_string(), gap);
     }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::origin::Origin;
@@ -115,7 +114,7 @@ impl Results {
     /// Faultline did not record builds, so only a label shows that its cases are of another one.
     pub(super) fn outdated(&self) -> BTreeSet<Case> {
         let mut plans = self.plans_without(&self.replaced);
-        plans.shared_sort_by_key(|plan| &plan.origin);
+        plans.sort_by_key(|plan| &plan.origin);
         let origins = plans.iter().filter_map(|plan| plan.origin.as_ref());
         let label = origins.clone().next_back().and_then(|it| it.build.label.as_deref());
 
@@ -158,7 +157,7 @@ impl Results {
             |record: &&Record| cases.is_empty() || !cases.contains(&Case::of(&record.plan));
         let mut runs = Vec::from_iter(self.runs.values().filter(counts));
         runs.extend(self.violations_of_unknown_build());
-        runs.shared_sort_by_key(|record| &record.plan);
+        runs.sort_by_key(|record| &record.plan);
         runs
     }
 }

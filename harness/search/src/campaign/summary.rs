@@ -6,7 +6,6 @@ use std::path::Path;
 
 use checker::mutation::{self, Mutation, Noticed};
 use checker::report::Warning;
-use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::sanitize;
 use faultline_spec::shipped;
@@ -484,7 +483,7 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
         }
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.shared_sort_by_key(|group| std::cmp::Reverse(group.runs));
+    groups.sort_by_key(|group| std::cmp::Reverse(group.runs));
     groups
 }
 

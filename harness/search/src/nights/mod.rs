@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use checker::report::Warning;
-use checker::sort::SharedSort;
 use serde::Serialize;
 
 pub use self::night::{Night, Tested};
@@ -130,7 +129,7 @@ impl Nights {
             .iter()
             .flat_map(|directory| Night::read(directory, rules).map_err(&mut note));
         let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
-        nights.shared_sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
+        nights.sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
         Self { unreadable, ..Self::compare(&nights, tonight, rules.known) }
     }
 
@@ -147,7 +146,7 @@ impl Nights {
         let latest = Vec::from_iter(latest.iter().chain([tonight]));
         let failures = tracks.values().map(|track| track.failure(tonight, &latest, known));
         let mut failures = Vec::from_iter(failures);
-        failures.shared_sort_by_key(|it| (it.status, it.accepted, std::cmp::Reverse(it.all_runs)));
+        failures.sort_by_key(|it| (it.status, it.accepted, std::cmp::Reverse(it.all_runs)));
         let nights = earlier.iter().map(|night| night.tested.clone()).collect();
         let columns = latest.iter().map(|night| night.column()).collect();
         Self { nights, failures, columns, unreadable: Vec::new() }

@@ -1,12 +1,12 @@
 //! The rules for retries, flaky runs and `--deny-warnings`, which all commands share.
 
-use checker::analysis::{RunVerdict, Unknown};
+use checker::analysis::{Judgement, Unknown};
 use checker::report::Warning;
 use checker::verdict::{ExitCode, Verdict};
 
 /// Whether another attempt may take the place of a run. It may not if anything points to a bug,
 /// because a later pass would hide that.
-pub fn may_repeat(verdict: &RunVerdict) -> bool {
+pub fn may_repeat(verdict: &Judgement) -> bool {
     let only_lacks_evidence = Unknown::of(verdict).is_some_and(|it| it.only_lacks_evidence());
     let mut warnings = verdict.warnings.iter().chain(&verdict.allowed_warnings);
     let had_outage = warnings.any(|warning| warning.is_outage() && !warning.slow_host);
@@ -15,7 +15,7 @@ pub fn may_repeat(verdict: &RunVerdict) -> bool {
 
 /// Whether a run passes but for warnings that a slow host may explain. Under `--deny-warnings`,
 /// another attempt may take its place too.
-pub fn is_warned_by_host(verdict: &RunVerdict) -> bool {
+pub fn is_warned_by_host(verdict: &Judgement) -> bool {
     verdict.verdict == Verdict::Valid && Warning::are_due_to_host(&verdict.warnings)
 }
 
@@ -39,7 +39,7 @@ impl Conclusion {
     }
 
     /// Returns the same for a run with this verdict.
-    pub fn of(verdict: &RunVerdict) -> Self {
+    pub fn of(verdict: &Judgement) -> Self {
         Self::new(verdict.verdict.into(), !verdict.warnings.is_empty())
     }
 

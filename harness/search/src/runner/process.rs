@@ -9,8 +9,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use checker::analysis::{RunVerdict, Unknown};
-use checker::properties::host;
+use checker::analysis::{Judgement, Unknown};
+use checker::timeline::host;
 use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::console::err;
@@ -86,7 +86,7 @@ pub struct RunResult {
     /// The run directory.
     pub directory: PathBuf,
     #[serde(rename = "judgement")]
-    pub run_verdict: RunVerdict,
+    pub run_verdict: Judgement,
 }
 
 /// What `faultline run --json` says of a run that failed.
@@ -200,7 +200,7 @@ impl Run {
     /// Whether the verdict is unknown, and fewer parallel runs might have helped.
     pub(super) fn is_unknown_on_slow_host(&self) -> bool {
         let report = self.result.as_ref().and_then(|result| result.run_verdict.check(host::NAME));
-        let lost = report.and_then(|it| it.metrics.get(host::LOST)?.as_u64());
+        let lost = report.and_then(|it| it.figures.get(host::LOST)?.as_u64());
         let was_slow = lost.map(Duration::from_nanos) > Some(self.took.mul_f64(LOST_FRACTION_MIN));
         self.unknown().is_some_and(|unknown| was_slow || unknown.is_due_to_host())
     }

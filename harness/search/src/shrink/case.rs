@@ -3,7 +3,6 @@
 use std::fmt;
 use std::path::Path;
 
-use checker::sort::SharedSort;
 use faultline_spec::objects;
 use faultline_spec::plan::derive_schedule;
 use faultline_spec::workload::{MaelstromProgram, Workload, WorkloadSyntax, duration_words};
@@ -198,7 +197,7 @@ fn sorted(value: &Value) -> Vec<(&str, &Value)> {
     let mut fields: Vec<_> = fields.map(|(key, value)| (key.as_str(), value)).collect();
     let rank =
         |key: &str| FIRST_KEYS.iter().position(|first| *first == key).unwrap_or(FIRST_KEYS.len());
-    fields.shared_sort_by_key(|(key, _)| (rank(key), *key));
+    fields.sort_by_key(|(key, _)| (rank(key), *key));
     fields
 }
 

@@ -8,7 +8,6 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 
-use checker::sort::SharedSort;
 use serde_json::Value;
 
 use super::case::{Case, text};
@@ -274,7 +273,7 @@ impl Descent {
             *failures.entry(&candidate.change).or_default() +=
                 candidate.started - candidate.rate.hits;
         }
-        details.shared_sort_by_key(|file| failures.get(&*change(&case.file, file)).copied());
+        details.sort_by_key(|file| failures.get(&*change(&case.file, file)).copied());
 
         let faults = faults.into_iter().map(|file| (Phase::Faults, file));
         let details = details.into_iter().map(|file| (Phase::Details, file));

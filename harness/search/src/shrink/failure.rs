@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 
 use super::case::Case;
 use super::reproduction::as_recorded;
@@ -37,8 +37,8 @@ impl Failure {
 
 /// Returns the violations to look for: the first one, or those that the user names.
 pub fn wanted(
-    run_verdict: &RunVerdict,
-    stored: &RunVerdict,
+    run_verdict: &Judgement,
+    stored: &Judgement,
     named: Option<&str>,
 ) -> Result<BTreeSet<String>, String> {
     let known = run_verdict.fingerprints();

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checker::sort::SharedSort;
 use faultline_spec::plan::{FaultBegan, ScheduleLine};
 use faultline_spec::workload::duration_words;
 use serde_json::{Value, json};
@@ -35,7 +34,7 @@ pub fn as_rules(text: &str, duration: Duration) -> Vec<Value> {
             (at, json!({ "at": words(at), "for": lasts, "all_of": faults }))
         })
         .collect();
-    rules.shared_sort_by_key(|(at, _)| *at);
+    rules.sort_by_key(|(at, _)| *at);
     rules.into_iter().map(|(_, rule)| rule).collect()
 }
 

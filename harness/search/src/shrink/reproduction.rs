@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use checker::analysis::RunVerdict;
-use checker::properties::{progress, recovery};
+use checker::analysis::Judgement;
 use checker::report::{
-    Report, WarningKind, is_named_by, is_outage_named_by, status_only, without_signature,
+    CheckReport, WarningKind, is_named_by, is_outage_named_by, status_only, without_signature,
 };
+use checker::run_checks::{progress, recovery};
 use checker::verdict::Verdict;
 use serde::Serialize;
 
@@ -33,7 +33,7 @@ pub enum Reproduction {
 }
 
 impl Reproduction {
-    pub fn of<'a>(wanted: impl IntoIterator<Item = &'a String>, verdict: &RunVerdict) -> Self {
+    pub fn of<'a>(wanted: impl IntoIterator<Item = &'a String>, verdict: &Judgement) -> Self {
         let mut found = verdict.fingerprints();
         found.extend(outages(verdict).map(String::from));
         let same =
@@ -66,19 +66,19 @@ impl fmt::Display for Reproduction {
 
 /// Returns what to reproduce of a run that has an outage, but no violation. A slow host may have
 /// exempted that outage, but one that it exempts is no reproduction.
-pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
+pub fn unchecked_outage(verdict: &Judgement) -> Option<String> {
     if verdict.verdict == Verdict::Invalid {
         return None;
     }
     if let Some(outage) = outages(verdict).next() {
         return Some(outage.into());
     }
-    let is_exempt = deadline_checks(verdict).any(Report::is_exempt);
+    let is_exempt = deadline_checks(verdict).any(CheckReport::is_exempt);
     if is_exempt { Some(OUTAGE.into()) } else { None }
 }
 
 /// Returns the substitute fingerprints for the warnings and missed deadlines of a run.
-fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
+fn outages(verdict: &Judgement) -> impl Iterator<Item = &'static str> {
     let is_late = deadline_checks(verdict).any(|check| check.verdict == Verdict::Invalid);
     let certain = verdict.warnings.iter().filter(|warning| !warning.slow_host);
     let warned = certain.filter_map(|warning| match warning.kind {
@@ -91,13 +91,13 @@ fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the reports of the checks that enforce a time limit.
-fn deadline_checks(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
+fn deadline_checks(verdict: &Judgement) -> impl Iterator<Item = &CheckReport> {
     [progress::NAME, recovery::NAME].into_iter().filter_map(|name| verdict.check(name))
 }
 
 /// Adapts what to reproduce to the `stored` verdict. Releases up to d54aa7dd recorded the status of
 /// a crash, but not its message, so any message fits.
-pub(super) fn as_recorded(fingerprint: &str, stored: &RunVerdict) -> String {
+pub(super) fn as_recorded(fingerprint: &str, stored: &Judgement) -> String {
     let had_no_signature = stored.fingerprints().contains(without_signature(fingerprint));
     match status_only(fingerprint) {
         Some(status) if had_no_signature => format!("{status}{ANY_MESSAGE}"),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::{History, Stage};
 use checker::nemesis::Note;
 use faultline_spec::workload::{When, duration_words};
@@ -31,7 +31,7 @@ impl Timeline {
     /// Returns the timeline up to the first wanted violation, or up to the heal if it has no time.
     pub fn of<'a>(
         history: &History,
-        verdict: &RunVerdict,
+        verdict: &Judgement,
         wanted: impl IntoIterator<Item = &'a String> + Copy,
     ) -> Option<Self> {
         let start = history.phase("drive")?.time;
@@ -119,7 +119,7 @@ impl Timeline {
 
 /// A violation without a time of its own counts from the end of its last operation.
 fn first_violation_time<'a>(
-    verdict: &RunVerdict,
+    verdict: &Judgement,
     wanted: impl IntoIterator<Item = &'a String> + Copy,
 ) -> Option<u64> {
     let mut times = Vec::new();
@@ -191,7 +191,7 @@ mod tests {
             "duration": "1m",
             "faults": [first, rule(&[kill("n1"), kill("n2"), kill("n3")]), first],
         });
-        let timeline = Timeline::of(&history(), &RunVerdict::of_checks(Vec::new()), &[]).unwrap();
+        let timeline = Timeline::of(&history(), &Judgement::of_checks(Vec::new()), &[]).unwrap();
         let shortcuts = timeline.shortcuts(&Case::new(file).unwrap());
         let aged = rule(&[json!({ "wait": "6s" }), kill("n1"), kill("n2")]);
         let faults = Value::from_iter(shortcuts.iter().map(|file| file["faults"].clone()));

@@ -1,7 +1,7 @@
 //! `kind: bank`: transfers between accounts whose total balance must stay constant.
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::Options;
 
 use super::{
     Action, FinalStep, Generator, Initial, Kind, Operation, Problems, Profile, Work, on, once,
@@ -47,11 +47,10 @@ impl Kind for Bank {
 
     fn options(&self, work: &Work, _: bool) -> Options {
         let total = i64::from(accounts(work)) * i64::from(balance(work));
-        Options {
-            total: Some(total),
-            negative_balances: work.negative_balances,
-            ..Options::default()
-        }
+        let mut options = Options::default();
+        options.total = Some(total);
+        options.negative_balances = work.negative_balances;
+        options
     }
 
     fn preparation(&self, work: &Work, key: &str) -> Option<Operation> {

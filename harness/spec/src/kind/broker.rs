@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::Options;
 use serde_json::json;
 
 use super::{Action, Consumer, FinalStep, Generator, Kind, Operation, Profile, Work, on};
@@ -45,7 +45,9 @@ impl Kind for Broker {
     }
 
     fn options(&self, work: &Work, _: bool) -> Options {
-        Options { delivery: work.delivery.unwrap_or_default(), ..Options::default() }
+        let mut options = Options::default();
+        options.delivery = work.delivery;
+        options
     }
 }
 

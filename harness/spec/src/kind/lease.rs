@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::Options;
 
 use super::{
     Action, FinalStep, Generator, Kind, LeaseStep, Operation, Problems, Profile, Work, on, once,
@@ -48,7 +48,10 @@ impl Kind for Lease {
     fn options(&self, work: &Work, _: bool) -> Options {
         let ttl = Some(ttl(work).as_nanos() as u64);
         let drift = work.drift.map(|drift| drift.as_nanos() as u64);
-        Options { ttl, drift, ..Options::default() }
+        let mut options = Options::default();
+        options.ttl = ttl;
+        options.drift = drift;
+        options
     }
 
     fn validate(&self, work: &Work, problems: &mut Problems) {

@@ -33,8 +33,8 @@ mod unique_ids;
 
 use std::time::Duration;
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::Options;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -1,7 +1,7 @@
 //! `kind: set-full`
 
+use checker::Options;
 use checker::models::Model;
-use checker::properties::Options;
 use serde_json::{Value, json};
 
 use super::{
@@ -37,7 +37,10 @@ impl Kind for SetFull {
 
     fn options(&self, work: &Work, _: bool) -> Options {
         let linearizable = work.linearizable.unwrap_or(!work.eventual);
-        Options { linearizable, eventual: work.eventual, ..Options::default() }
+        let mut options = Options::default();
+        options.linearizable = linearizable;
+        options.eventual = work.eventual.then_some(true);
+        options
     }
 
     fn validate(&self, work: &Work, problems: &mut Problems) {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use checker::Options;
+use checker::history_checks::delivery::Guarantee;
 use checker::models::Model;
-use checker::properties::Options;
-use checker::properties::delivery::Guarantee;
 use serde_json::json;
 
 use super::generator::key_name;
@@ -92,7 +92,11 @@ impl Kind for Stream {
     /// Most systems let consumers lag behind. The reference node does not.
     fn options(&self, work: &Work, is_reference_node: bool) -> Options {
         let linearizable = work.linearizable.unwrap_or(is_reference_node);
-        Options { linearizable, delivery: work.delivery.unwrap_or_default(), ..Options::default() }
+        let mut options = Options::default();
+        options.linearizable = linearizable;
+        options.delivery = work.delivery;
+        options.compacted = work.compacted;
+        options
     }
 
     fn validate(&self, work: &Work, problems: &mut Problems) {

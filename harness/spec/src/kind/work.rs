@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::Options;
+use checker::history_checks::delivery::Guarantee;
 use checker::models::{InitialValues, Model};
-use checker::properties::Options;
-use checker::properties::delivery::Guarantee;
 use checker::transactions::Consistency;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::Error;
@@ -241,11 +241,6 @@ impl Work {
         self.eventual || self.kind.profile().is_eventual
     }
 
-    /// Whether the producers of a stream may add an entry twice.
-    pub fn may_repeat_sends(&self) -> bool {
-        self.kind == ObjectKind::Stream && self.delivery == Some(Guarantee::AtLeastOnce)
-    }
-
     /// Whether the objects are emptied after the heal.
     pub fn has_queues(&self) -> bool {
         self.kind.profile().quiet_time.is_some()
@@ -259,7 +254,9 @@ impl Work {
             }
             all => InitialValues { all, keys: BTreeMap::new() },
         };
-        Options { initial, ..self.kind.definition().options(self, is_reference_node) }
+        let mut options = self.kind.definition().options(self, is_reference_node);
+        options.initial = initial;
+        options
     }
 
     /// Returns the number of keys that transactions, or streams with `writes_per_key`, use at a

@@ -25,7 +25,7 @@ fn settings(map: &str) -> Result<Settings, String> {
 
 fn verdict(history: &str, map: &str) -> Result<Verdict, String> {
     let analysis = checker::analyze(file(history).path(), &settings(map)?);
-    Ok(analysis.map_err(|error| error.to_string())?.judged.judgement.verdict)
+    Ok(analysis.map_err(|error| error.to_string())?.judgement.verdict)
 }
 
 #[track_caller]

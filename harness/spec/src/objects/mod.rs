@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use checker::analysis::{Analysis, AnalysisOptions, Judged, Settings};
+use checker::analysis::{Analysis, Settings};
 use checker::specification::{Call, CustomObject, ObjectConsistency, Specification};
 use faultline_base::random::stream;
 use faultline_base::sanitize::shortened;
@@ -109,7 +109,7 @@ impl ObjectFile {
                 number
             };
             let argument = self.generate(f, &mut ArgumentSource::new(&mut random, &mut unique, 0));
-            let call = Call { f, argument: &argument, result: None, is_refused: false };
+            let call = Call::new(f, &argument, None);
             match self.try_out(&state, &call) {
                 Err(message) => return Some((f, message)),
                 Ok(next) => state = next.into_iter().next().unwrap_or(state),
@@ -208,26 +208,21 @@ impl ObjectFile {
 
 /// Checks a run directory or a history file. A run may have a copy of the file that describes its
 /// objects.
-pub fn evaluate(path: &Path, options: &AnalysisOptions) -> anyhow::Result<Judged> {
-    analyze(path, &options.clone().into()).map(|analysis| analysis.judged)
-}
-
-/// Like [`evaluate`], with all settings, and with warnings.
 pub fn analyze(path: &Path, settings: &Settings) -> anyhow::Result<Analysis> {
-    let mut settings = settings.clone();
-    settings.base = with_object(path, &settings.base)?;
+    let settings = with_object(path, settings)?;
     // The message has its cause in it.
     checker::analysis::analyze(path, &settings).map_err(|error| anyhow::anyhow!("{error}"))
 }
 
-/// Returns the options with the objects of a run directory, if it has a file that describes them.
-pub fn with_object(path: &Path, options: &AnalysisOptions) -> anyhow::Result<AnalysisOptions> {
+/// Returns the settings with the objects of a run directory, if it has a file that describes them.
+pub fn with_object(path: &Path, settings: &Settings) -> anyhow::Result<Settings> {
+    let mut settings = settings.clone();
     let copy = path.join(COPY);
-    if !path.is_dir() || !copy.exists() {
-        return Ok(options.clone());
+    if path.is_dir() && copy.exists() {
+        let file = ObjectFile::load(&copy).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
+        settings.object = Some(Arc::new(file).for_checker());
     }
-    let file = ObjectFile::load(&copy).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
-    Ok(AnalysisOptions { object: Some(Arc::new(file).for_checker()), ..options.clone() })
+    Ok(settings)
 }
 
 /// Adds the name to a text, so that copies keep it.

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use checker::analysis::{AnalysisOptions, judge};
+use checker::analysis::{Settings, analyze};
 use checker::models::Model;
 use checker::verdict::Verdict;
 use faultline_base::random::{Random, stream};
@@ -246,7 +246,9 @@ fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
     let file = Arc::new(ObjectFile::parse(Path::new("a.yaml"), object.file).unwrap());
     let model = Some(Model::Described);
     let described = Some(file.for_checker());
-    let options = AnalysisOptions { model, object: described, ..AnalysisOptions::default() };
+    let mut options = Settings::default();
+    options.model = model;
+    options.object = described;
     let directory = tempfile::tempdir().unwrap();
     let cases = std::env::var("FAULTLINE_CASES").map_or(200, |count| count.parse().unwrap());
     let mut counts = [[0; 2]; 2];
@@ -256,7 +258,7 @@ fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
         let path = directory.path().join(seed.to_string());
         let text = write(&operations);
         std::fs::write(&path, &text).unwrap();
-        let checked = judge(&path, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
+        let checked = analyze(&path, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
         let verdict = checked.judgement.checks[0].verdict;
         let wrong = if is_valid { Verdict::Invalid } else { Verdict::Valid };
         assert_ne!(verdict, wrong, "seed {seed}\n{}\n{text}", object.file);

@@ -1,6 +1,7 @@
 use checker::analysis::check;
 use checker::models::Model;
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::verdict::Verdict;
 use checker::{History, Recorder, check_object};
 use faultline_base::random::Random;
 use serde_json::json;
@@ -171,9 +172,11 @@ fn file_may_ask_for_sequential_consistency_only() {
         history.write(checker::history::Format::Json, &mut file).unwrap();
         let object = Some(Arc::new(object(&text)).for_checker());
         let model = Some(Model::Described);
-        let options =
-            AnalysisOptions { model, object, certify: true, ..AnalysisOptions::default() };
-        let checked = evaluate(&path, &options).unwrap();
+        let mut options = Settings::default();
+        options.model = model;
+        options.object = object;
+        options.certify = true;
+        let checked = analyze(&path, &options).unwrap();
         (checked.judgement.checks[0].name.clone(), checked.judgement.checks[0].verdict)
     };
     assert_eq!(check_as("linearizable", &history), ("linearizable".into(), Verdict::Invalid));
@@ -191,7 +194,8 @@ fn file_may_ask_for_sequential_consistency_only() {
 fn sequential_object_does_not_fail_before_its_history_is_complete() {
     let text = "state: 0\nconsistency: sequential\noperations: { read: { result: state } }\n";
     let object = Some(Arc::new(object(text)).for_checker());
-    let options = AnalysisOptions { object, ..AnalysisOptions::default() };
+    let mut options = Settings::default();
+    options.object = object;
     let mut online = checker::online::Checker::new(&[Model::Described], &options);
     for (index, stage, value) in [(0, "invoke", json!(null)), (1, "ok", json!(7))] {
         let event = json!({
@@ -322,7 +326,7 @@ fn response(
         results = vec![argument.clone()];
     }
     let fits = |result: &Value| {
-        let call = Call { f, argument, result: Some(result), is_refused: false };
+        let call = Call::new(f, argument, Some(result));
         object.step(state, &call).into_iter().next().map(|next| (result.clone(), next))
     };
     let fitting: Vec<_> = results.iter().filter_map(fits).take(2).collect();
@@ -427,6 +431,6 @@ fn file_by_which_nothing_can_be_wrong_is_refused() {
 
 #[test]
 fn missing_history_is_reported_once() {
-    let error = evaluate(Path::new("missing.jsonl"), &AnalysisOptions::default()).unwrap_err();
+    let error = analyze(Path::new("missing.jsonl"), &Settings::default()).unwrap_err();
     assert_eq!(format!("{error:#}").matches("os error 2").count(), 1);
 }

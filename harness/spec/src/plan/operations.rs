@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use checker::properties::durable_copies::MARKED;
+use checker::run_checks::durable_copies::MARKED;
 use faultline_base::random::stream;
 
 use super::pace::Pace;

@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use checker::sort::SharedSort;
 use faultline_base::random::{Random, stream};
 use serde::{Deserialize, Serialize};
 
@@ -106,8 +105,7 @@ impl Schedule {
 
         // Occurrences with a time come first, then those with `after`, then the triggered ones.
         // Faults are numbered in this order.
-        occurrences
-            .shared_sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
+        occurrences.sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
         let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
         let faults = rounds.flatten().flat_map(|step| &mut step.faults);
         for (number, fault) in faults.enumerate() {

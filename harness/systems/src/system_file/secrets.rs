@@ -7,7 +7,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
-use checker::sort::SharedSort;
 use faultline_base::bounded_file::read_bytes;
 use faultline_base::sanitize::secrets::{
     self, BYTES_MAX, MASK, MASKED_NUMBER, Pattern, SET_PREFIX, literals, without_literals,
@@ -193,7 +192,7 @@ impl SystemFile {
         found
             .retain(|(_, value)| Pattern::whole(value).is_some() && !configuration.contains(value));
         // Replace the longest first, because one secret may contain another.
-        found.shared_sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+        found.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
         replace_by_references(word, &found)
     }
 

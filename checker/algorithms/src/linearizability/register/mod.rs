@@ -21,7 +21,7 @@ use std::sync::Mutex;
 use checker_base::history::{History, NEVER, ValueId};
 use checker_base::history::{Object, Objects};
 use checker_base::models::Model;
-use checker_base::report::{Report, STALE_READ, Violation, ViolationGroup};
+use checker_base::report::{CheckReport, STALE_READ, Violation, ViolationGroup};
 use rustc_hash::FxHashMap;
 
 use self::calls::{Call, Dense, Function, Register};
@@ -87,7 +87,7 @@ impl<'a> RegisterChecker<'a> {
 
     /// Counts the stale reads of the registers that are not linearizable, for their report. Adds
     /// a proof of the first if it precedes all violations there.
-    pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
+    pub(super) fn count_stale_reads(&self, report: &mut CheckReport, budget: &Budget) {
         let by_key =
             std::mem::take(&mut *self.stale_reads.lock().expect("nothing panics under the lock"));
         let objects = Objects::of(self.history);
@@ -119,7 +119,9 @@ impl<'a> RegisterChecker<'a> {
         };
         // Where values repeat, only a search may show that a read is stale.
         if all.count >= proven.count && all.from <= proven.from {
-            *proven = ViolationGroup { proof: proven.proof, ..all };
+            let proof = proven.proof;
+            *proven = all;
+            proven.proof = proof;
         }
         report.groups = groups;
     }

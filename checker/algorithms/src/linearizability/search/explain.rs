@@ -7,7 +7,6 @@ use std::collections::HashSet;
 
 use checker_base::history::{History, View};
 use checker_base::models::Model;
-use checker_base::sort::SharedSort;
 use checker_base::text::{describe, describe_operation, describe_process};
 
 use super::super::argument::{Argument, IMPOSSIBLE, SHOWN_MAX, noun, place_of};
@@ -74,7 +73,7 @@ fn shown<'a>(core: &[View<'a>], culprit: View<'a>) -> Vec<View<'a>> {
     if shown.len() > SHOWN_MAX {
         let last =
             |operation: &View<'_>| operation.completed().unwrap_or_else(|| operation.invoked());
-        shown.shared_sort_by_key(last);
+        shown.sort_by_key(last);
         shown.retain(|operation| operation.invoked() < culprit.completed().unwrap_or(usize::MAX));
         shown.drain(..shown.len().saturating_sub(SHOWN_MAX));
     }

@@ -7,6 +7,7 @@ use crate::input::DEPTH_MAX;
 
 /// The reason why a file cannot be read as a history.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Error {
     /// It cannot be read.
     #[error("cannot read {}: {source}", path.display())]

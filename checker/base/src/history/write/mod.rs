@@ -18,6 +18,7 @@ use super::{Event, History, sessions};
 
 /// The forms in which a history can be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Format {
     /// JSON lines of our own. Nothing is lost.
     Json,

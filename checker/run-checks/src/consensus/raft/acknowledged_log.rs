@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Hash, Trace};
 
 use super::node_log::{Ancestry, NodeLog};
@@ -17,7 +17,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 pub const NAME: &str = "acknowledged-log";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let acks = acks(traces);
     let mut checked = 0;
     let mut violations = Vec::new();

@@ -10,7 +10,7 @@
 
 use std::collections::HashMap;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Position, Trace};
 
 use super::voters::Voters;
@@ -20,16 +20,16 @@ use super::{Place, conclude, counted, places, violation};
 pub const NAME: &str = "commit-quorum";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     check_with(traces, &Acks::collect(traces, false))
 }
 
 /// Checks traces whose times are in causal order: acknowledgements after a commit do not count.
-pub(super) fn check_in_order(traces: &[Trace]) -> Report {
+pub(super) fn check_in_order(traces: &[Trace]) -> CheckReport {
     check_with(traces, &Acks::collect(traces, true))
 }
 
-fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
+fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> CheckReport {
     let mut checked = 0;
     let mut voters_unknown = false;
     let mut violations = Vec::new();

@@ -4,7 +4,7 @@
 //! committed. A node that is no longer bound as a voter may lose its disk (`voter_duty.rs`), and
 //! one that knows what it has lost may get it back (`log_repair.rs`).
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Hash, Trace};
 
 use super::agreement::Agreement;
@@ -15,7 +15,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 pub const NAME: &str = "commit-stability";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut commits = Agreement::new();
     let mut checked = 0;
     let mut violations = Vec::new();

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::voters::Voters;
@@ -18,7 +18,7 @@ use super::{Place, conclude, counted, places, violation};
 pub const NAME: &str = "election-quorum";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let votes = Votes::collect(traces);
     let mut checked = 0;
     let mut unclear = 0;

@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::log_end::LogEnd;
@@ -16,7 +16,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 pub const NAME: &str = "election-restriction";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     // Record the end of the log at each candidacy (by term and node) and at each vote.
     let mut candidates: HashMap<(u64, &str), Ends<'_>> = HashMap::new();
     let mut votes = Vec::new();

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::{Place, conclude, counted, places, violation};
@@ -12,7 +12,7 @@ use super::{Place, conclude, counted, places, violation};
 pub const NAME: &str = "election-safety";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut leaders: BTreeMap<u64, Vec<Place<'_>>> = BTreeMap::new();
     for place in traces.iter().flat_map(places) {
         if matches!(place.line().event, Event::BecameLeader { .. }) {

@@ -1,7 +1,7 @@
 //! Index order: at all times applied <= committed <= last log index (Raft, figure 2). The log has
 //! no gaps, and a node acknowledges only entries that its log has.
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::{Place, conclude, places, violation};
@@ -10,7 +10,7 @@ use super::{Place, conclude, places, violation};
 pub const NAME: &str = "index-order";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut checked = 0;
     let mut violations = Vec::new();
     for trace in traces {

@@ -1,7 +1,7 @@
 //! Leader append-only: a leader never overwrites or deletes entries of its log. It only appends
 //! entries of its own term (Raft, figure 3).
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::{Place, conclude, entries, places, violation};
@@ -10,7 +10,7 @@ use super::{Place, conclude, entries, places, violation};
 pub const NAME: &str = "leader-append-only";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut appended = 0;
     let mut violations = Vec::new();
     for trace in traces {

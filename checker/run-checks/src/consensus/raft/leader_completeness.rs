@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Hash, Position, Trace};
 
 use super::node_log::{Ancestry, NodeLog};
@@ -17,7 +17,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 pub const NAME: &str = "leader-completeness";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let commits = furthest_commits(traces);
     let ancestry = Ancestry::collect(traces);
     let mut checked = 0;
@@ -48,7 +48,7 @@ pub fn check(traces: &[Trace]) -> Report {
     let checked = if unclear > 0 { 0 } else { checked };
     let mut report = conclude(NAME, checked, &nothing, good, violations);
     if unclear > 0 {
-        report.metrics.insert("unclear".to_string(), unclear.into());
+        report.figures.insert("unclear".to_string(), unclear.into());
     }
     report.has_unknown_case = unclear > 0;
     report

@@ -2,7 +2,7 @@
 //! entry (Raft, figure 3). Logs of all nodes at all times are compared, entries that were truncated
 //! later included.
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::agreement::Agreement;
@@ -12,7 +12,7 @@ use super::{Place, conclude, entries, places, violation};
 pub const NAME: &str = "log-matching";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut logs = Agreement::new();
     for place in traces.iter().flat_map(places) {
         if let Some(at) = place.line().event.position() {

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Hash, Position, Trace};
 
 use super::{Place, conclude, counted, places, violation};
@@ -15,7 +15,7 @@ use super::{Place, conclude, counted, places, violation};
 pub const NAME: &str = "members-in-force";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let changes = Changes::collect(traces);
     let mut checked = 0;
     let mut violations = Vec::new();

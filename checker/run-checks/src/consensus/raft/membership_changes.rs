@@ -11,7 +11,7 @@
 
 use std::collections::BTreeSet;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::voter_duty::VoterDuty;
@@ -26,7 +26,7 @@ pub const NAME: &str = "membership-changes";
 const UNFINISHED_MAX: u64 = 500;
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut checked = 0;
     let mut violations = Vec::new();
     for trace in traces {

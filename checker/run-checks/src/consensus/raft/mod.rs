@@ -33,14 +33,13 @@ pub mod wire;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use checker_base::report::{Fingerprint, Report, Violation, ViolationGroup};
-use checker_base::sort::SharedSort;
+use checker_base::report::{CheckReport, Fingerprint, Violation, ViolationGroup};
 use checker_base::text::counted;
 use checker_base::trace::{Event, Line, Trace};
 use checker_base::verdict::Verdict;
 
 /// A check of the traces of a run.
-pub(crate) type Check = fn(&[Trace]) -> Report;
+pub(crate) type Check = fn(&[Trace]) -> CheckReport;
 
 /// Every property with its name, in the order in which they are shown. New ones go at the end.
 pub const INVARIANTS: &[(&str, Check)] = &[
@@ -62,7 +61,7 @@ pub const INVARIANTS: &[(&str, Check)] = &[
 ];
 
 /// Checks the property of that name, if there is one.
-pub fn check(name: &str, traces: &[Trace]) -> Option<Report> {
+pub fn check(name: &str, traces: &[Trace]) -> Option<CheckReport> {
     let (_, check) = INVARIANTS.iter().find(|(known, _)| *known == name)?;
     Some(check(traces))
 }
@@ -88,7 +87,7 @@ fn conclude(
     nothing: &str,
     good: impl Into<String>,
     mut violations: Vec<Violation>,
-) -> Report {
+) -> CheckReport {
     if !violations.is_empty() {
         let detail =
             format!("{}: {}", counted(violations.len(), "violation"), violations[0].summary);
@@ -99,11 +98,13 @@ fn conclude(
             violations.push(rest[group.proof - VIOLATIONS_MAX].clone());
             group.proof = violations.len() - 1;
         }
-        Report { groups, ..Report::invalid(name, detail, violations) }
+        let mut report = CheckReport::invalid(name, detail, violations);
+        report.groups = groups;
+        report
     } else if checked == 0 {
-        Report::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
+        CheckReport::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
     } else {
-        Report::new(name, Verdict::Valid, good)
+        CheckReport::new(name, Verdict::Valid, good)
     }
 }
 
@@ -113,16 +114,7 @@ fn violation(
     time: u64,
     explanation: Vec<String>,
 ) -> Violation {
-    Violation {
-        fingerprint,
-        summary,
-        time: Some(time),
-        key: None,
-        explanation,
-        operations: vec![],
-        cycle: vec![],
-        outage: None,
-    }
+    Violation::new(fingerprint, summary, explanation).at(time)
 }
 
 /// `1 entry`, `3 entries`.
@@ -172,7 +164,7 @@ fn by_node(traces: &[Trace]) -> Vec<Vec<&Trace>> {
         nodes.entry(&trace.node).or_default().push(trace);
     }
     for incarnations in nodes.values_mut() {
-        incarnations.shared_sort_by_key(|trace| trace.incarnation);
+        incarnations.sort_by_key(|trace| trace.incarnation);
     }
     nodes.into_values().collect()
 }

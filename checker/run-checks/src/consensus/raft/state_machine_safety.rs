@@ -4,7 +4,7 @@
 //! one after its snapshot. Where `applied` lines carry a digest of the state, the same entries must
 //! lead to the same state.
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::agreement::Agreement;
@@ -14,7 +14,7 @@ use super::{Place, conclude, counted, entries, places, violation};
 pub const NAME: &str = "state-machine-safety";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut logs = Agreement::new();
     let mut states = Agreement::new();
     let mut violations = Vec::new();

@@ -5,7 +5,7 @@
 //! Each election begins a new term (5.2), and a pre-vote does not (dissertation, 9.6): otherwise a
 //! node that was isolated would depose the leader when it returns.
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::voter_duty::VoterDuty;
@@ -15,7 +15,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 pub const NAME: &str = "term-monotone";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     check_except(traces, |_, _| false)
 }
 
@@ -23,7 +23,7 @@ pub fn check(traces: &[Trace]) -> Report {
 pub(super) fn check_except(
     traces: &[Trace],
     may_forget: impl Fn(Place<'_>, Place<'_>) -> bool,
-) -> Report {
+) -> CheckReport {
     let mut steps = 0;
     let mut violations = Vec::new();
     for incarnations in by_node(traces) {

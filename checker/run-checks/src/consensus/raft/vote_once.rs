@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};
 
 use super::log_repair::LogRepair;
@@ -14,7 +14,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 pub const NAME: &str = "vote-once";
 
 /// Checks the traces of a run.
-pub fn check(traces: &[Trace]) -> Report {
+pub fn check(traces: &[Trace]) -> CheckReport {
     let mut votes = 0;
     let mut violations = Vec::new();
     for incarnations in by_node(traces) {

@@ -4,24 +4,25 @@
 //! times of these lines order the events of different nodes.
 
 use checker_base::history::History;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::trace::Trace;
 use checker_timeline::disk_losses::disk_losses;
 
 use super::{Place, commit_quorum, term_monotone};
 
 /// Checks the rule of that name, if there is one.
-pub fn check(name: &str, wire: &[Trace], history: &History) -> Option<Report> {
-    let report = match name {
+pub fn check(name: &str, wire: &[Trace], history: &History) -> Option<CheckReport> {
+    let mut report = match name {
         commit_quorum::NAME => commit_quorum::check_in_order(wire),
         term_monotone::NAME => check_terms(wire, history),
         _ => super::check(name, wire)?,
     };
-    Some(Report { detail: format!("{} (observed on the wire)", report.detail), ..report })
+    report.detail += " (observed on the wire)";
+    Some(report)
 }
 
 /// A node that lost its disk may return as a new member at the same address, and begin anew.
-fn check_terms(wire: &[Trace], history: &History) -> Report {
+fn check_terms(wire: &[Trace], history: &History) -> CheckReport {
     let losses = disk_losses(history);
     term_monotone::check_except(wire, |before: Place<'_>, after: Place<'_>| {
         losses.iter().any(|(node, during)| {

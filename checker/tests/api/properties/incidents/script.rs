@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use checker::analysis::{RunVerdict, Settings, analyze};
+use checker::analysis::{Judgement, Settings, analyze};
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
@@ -126,7 +126,7 @@ impl Run {
         self.check().warnings.into_iter().map(|warning| warning.kind.name()).collect()
     }
 
-    pub(super) fn check(mut self) -> RunVerdict {
+    pub(super) fn check(mut self) -> Judgement {
         (0..1_800).step_by(self.every).for_each(|number| self.add_operation(number));
         self.lines.sort_by(|a, b| a.0.total_cmp(&b.0));
         let text = |(index, (time, mut line)): (usize, (f64, Value))| {
@@ -139,7 +139,7 @@ impl Run {
         let run = tempfile::tempdir().unwrap();
         std::fs::write(run.path().join("history.jsonl"), history).unwrap();
         std::fs::write(run.path().join("run.json"), json!({ "judge": plan }).to_string()).unwrap();
-        analyze(run.path(), &Settings::default()).unwrap().run_verdict().clone()
+        analyze(run.path(), &Settings::default()).unwrap().judgement
     }
 
     pub(super) fn conditions(self, time: f64, down: &[&str]) -> Self {

@@ -42,7 +42,7 @@ fn request_that_a_fault_may_have_lost_is_a_warning() {
 fn last_request_of_a_system_that_has_recovered_is_no_outage() {
     let verdict = Run::new().silent(25.0..31.0).waiting(25.0..29.0).check();
     assert!(
-        verdict.check("availability").unwrap().metrics["longest_gap_ns"].as_u64() < Some(99 * MS)
+        verdict.check("availability").unwrap().figures["longest_gap_ns"].as_u64() < Some(99 * MS)
     );
 }
 

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{LazyLock, PoisonError, RwLock};
 
-use checker_base::sort::SharedSort;
 use regex::{Captures, Regex};
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
@@ -84,7 +83,7 @@ fn without_declared(text: &str) -> String {
     let declared = DECLARED.read().unwrap_or_else(PoisonError::into_inner);
     // One may contain another.
     let mut longest_first = Vec::from_iter(&declared.patterns);
-    longest_first.shared_sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
+    longest_first.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
     let mut bytes = text.as_bytes().to_vec();
     for (_, pattern) in longest_first {
         bytes = pattern.replace(&bytes, MASK);

@@ -1,7 +1,7 @@
 //! Servers with hashicorp/raft, from bytes to verdicts: each rule fails when it is broken, and not
 //! for what the library does by design.
 
-use checker::verdict::CheckReport;
+use checker::report::CheckReport;
 use rmpv::Value;
 use rmpv::encode::write_value;
 

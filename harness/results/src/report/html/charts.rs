@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::Outcome;
 use faultline_base::sanitize::html as escape;
 
@@ -25,7 +25,7 @@ const DECADES: (f64, f64) = (-1.0, 4.0);
 const BUCKETS: u64 = 120;
 
 /// Draws all static charts, with their legend.
-pub(super) fn all(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+pub(super) fn all(run_data: &RunData, run_verdict: &Judgement) -> String {
     "<p class=\"legend\">Shaded: active faults. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
         .to_string()
         + &latency(run_data, run_verdict)
@@ -35,7 +35,7 @@ pub(super) fn all(run_data: &RunData, run_verdict: &RunVerdict) -> String {
 }
 
 /// Draws the latency of every operation. Those without a response are marked above the scale.
-pub(super) fn latency(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+pub(super) fn latency(run_data: &RunData, run_verdict: &Judgement) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
     chart(title, run_data, run_verdict, LATENCY_HEIGHT, |scale| {
         let operations = &run_data.operations;
@@ -147,7 +147,7 @@ fn bucket(time: u64, width: u64) -> usize {
 }
 
 /// Draws the operations per second, with a curve for each outcome.
-pub(super) fn rate(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+pub(super) fn rate(run_data: &RunData, run_verdict: &Judgement) -> String {
     let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
     let width = bucket_width(run_data);
     let mut counts =
@@ -184,7 +184,7 @@ pub(super) fn rate(run_data: &RunData, run_verdict: &RunVerdict) -> String {
 }
 
 /// Draws a lane of roles for each node, with the terms of leaders, and gaps where it was down.
-fn roles(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+fn roles(run_data: &RunData, run_verdict: &Judgement) -> String {
     if run_data.lanes.is_empty() {
         return "<p class=\"legend\">No roles to show: there are no traces, and no leader was \
              observed.</p>\n"

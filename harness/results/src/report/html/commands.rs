@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use checker::History;
-use checker::analysis::RunVerdict;
-use checker::properties::commands::{self, End, Execution};
-use checker::sort::SharedSort;
+use checker::analysis::Judgement;
+use checker::run_checks::commands::{self, End, Execution};
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
@@ -14,12 +13,12 @@ use super::tables::table;
 /// The most executions that are shown of each command with each status.
 const SHOWN_MAX: usize = 50;
 
-pub(super) fn assertions(run_verdict: &RunVerdict) -> String {
+pub(super) fn assertions(run_verdict: &Judgement) -> String {
     let mut all = Vec::from_iter(commands::reached(&run_verdict.checks));
     if all.is_empty() {
         return String::new();
     }
-    all.shared_sort_by_key(|(_, is_reached)| *is_reached);
+    all.sort_by_key(|(_, is_reached)| *is_reached);
     let row = |(message, is_reached): &(String, bool)| {
         vec![escape(message), if *is_reached { "yes" } else { "no" }.into()]
     };

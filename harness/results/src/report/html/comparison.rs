@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::input::InputLimits;
-use checker::properties::availability;
-use checker::report::Report;
+use checker::report::CheckReport;
+use checker::run_checks::availability;
 use checker::verdict::Verdict;
 use faultline_base::sanitize::html as escape;
 use serde_json::Value;
@@ -20,13 +20,13 @@ use crate::old_runs::OldRun;
 /// A run with all that is compared of it.
 struct Side {
     name: String,
-    run_verdict: RunVerdict,
+    run_verdict: Judgement,
     run_data: RunData,
 }
 
 /// Builds the page that compares two runs that were checked.
 pub(crate) fn page(
-    runs: [(&OldRun, RunVerdict); 2],
+    runs: [(&OldRun, Judgement); 2],
     limits: &InputLimits,
 ) -> anyhow::Result<String> {
     let [first, second] = runs.map(|(run, run_verdict)| -> anyhow::Result<_> {
@@ -82,7 +82,7 @@ fn checks(sides: &[Side; 2]) -> (Vec<Vec<String>>, Vec<Vec<String>>) {
     (same, different)
 }
 
-fn cell(check: Option<&Report>) -> String {
+fn cell(check: Option<&CheckReport>) -> String {
     check.map_or_else(
         || "not checked".into(),
         |check| format!("{} {}", verdict(check.verdict), escape(&check.detail)),
@@ -111,7 +111,7 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
 /// Compares the longest outage and the slowest recovery.
 fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let metric = |side: &Side, name: &str| -> Option<u64> {
-        let metrics = &side.run_verdict.check(availability::NAME)?.metrics;
+        let metrics = &side.run_verdict.check(availability::NAME)?.figures;
         match metrics.get(name)? {
             Value::Object(times) => times.values().filter_map(Value::as_u64).max(),
             time => time.as_u64(),

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use checker::analysis::RunVerdict;
-use checker::properties::durable_copies::{self, CopiesOverTime, WriteCopies};
+use checker::analysis::Judgement;
+use checker::run_checks::durable_copies::{self, CopiesOverTime, WriteCopies};
 
 use super::run_data::RunData;
 use super::svg::{self, TOP};
@@ -12,9 +12,9 @@ use super::svg::{self, TOP};
 const ROW_HEIGHT: f64 = 20.0;
 
 /// Returns on how many disks a write had to be.
-pub(super) fn expected(run_verdict: &RunVerdict) -> u64 {
+pub(super) fn expected(run_verdict: &Judgement) -> u64 {
     let check = run_verdict.check(durable_copies::NAME);
-    check.and_then(|check| check.metrics.get("copies_expected")?.as_u64()).unwrap_or(0)
+    check.and_then(|check| check.figures.get("copies_expected")?.as_u64()).unwrap_or(0)
 }
 
 /// Whether a write was on too few disks: 0 no, 1 perhaps, because some disks never show it, 2 yes.
@@ -23,7 +23,7 @@ pub(super) fn shortage(write: &WriteCopies, expected: u64) -> u32 {
 }
 
 /// Draws a row for each number of disks, with a stroke for each write. Empty if no disk shows one.
-pub(super) fn chart(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+pub(super) fn chart(run_data: &RunData, run_verdict: &Judgement) -> String {
     let CopiesOverTime { disks, writes } = &run_data.copies;
     if writes.is_empty() {
         return String::new();

@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::ops::Range;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::{Cause, Outcome};
-use checker::properties::baseline::{Calm, Level, calms};
-use checker::properties::demands::Demands;
-use checker::properties::host::{self, Host};
-use checker::sort::SharedSort;
+use checker::timeline::baseline::{Calm, Level, calms};
+use checker::timeline::demands::Demands;
+use checker::timeline::host::{self, Host};
 use faultline_base::sanitize::{html as escape, shortened};
 
 use super::charts::{quantile, y_label};
@@ -41,7 +40,7 @@ struct Series {
 /// What all charts of the section share.
 struct Plot<'a> {
     run_data: &'a RunData,
-    run_verdict: &'a RunVerdict,
+    run_verdict: &'a Judgement,
     /// The length of a piece.
     piece: u64,
     calms: Vec<Calm>,
@@ -49,12 +48,12 @@ struct Plot<'a> {
 }
 
 /// Draws the section. A history that is not that of a run may have no real times, and gets none.
-pub(super) fn section(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+pub(super) fn section(run_data: &RunData, run_verdict: &Judgement) -> String {
     let history = &run_data.history;
     if history.phase("drive").is_none() || run_data.operations.len() < 2 {
         return String::new();
     }
-    let bound = run_verdict.check(host::NAME).and_then(|it| it.metrics.get(host::BOUND)?.as_u64());
+    let bound = run_verdict.check(host::NAME).and_then(|it| it.figures.get(host::BOUND)?.as_u64());
     let plot = Plot {
         run_data,
         run_verdict,
@@ -64,7 +63,7 @@ pub(super) fn section(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     };
 
     let mut kinds = Vec::from_iter(plot.series());
-    kinds.shared_sort_by_key(|(_, series)| std::cmp::Reverse(series.count));
+    kinds.sort_by_key(|(_, series)| std::cmp::Reverse(series.count));
     let mut html = format!("<h2>Rate and latency</h2>\n<p class=\"legend\">{LEGEND}</p>\n");
     html += "<section id=\"kinds\">";
     for (kind, series) in kinds.iter().take(KINDS_MAX) {

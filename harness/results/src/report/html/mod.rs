@@ -30,7 +30,7 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::ReadOptions;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::bounded_file::read_text;
@@ -83,7 +83,7 @@ pub(super) fn page(
     path: &Path,
     info: Option<&RunInfo>,
     links: &str,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     options: &ReadOptions,
 ) -> anyhow::Result<String> {
     let run_data = RunData::read(path, options)?;
@@ -99,7 +99,7 @@ pub(super) fn page(
         )
     });
     let quotes = Quotes { links: links.into(), log: log.unwrap_or_default() };
-    let story = Story::of(run_verdict, info.map_or(&[], |info| &info.nodes));
+    let story = Story::of(run_verdict, info.map_or(&[], |info| &info.plan.nodes));
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
     let name = info.map_or_else(|| name.as_ref(), |info| info.workload.as_str());
     let title = format!("{}: {name}", word(run_verdict.verdict));
@@ -177,7 +177,7 @@ fn class(verdict: Verdict) -> &'static str {
     }
 }
 
-fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
+fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &Judgement) -> String {
     let class = class(run_verdict.verdict);
     let word = word(run_verdict.verdict);
     let reason = escape(&super::reason(run_verdict));
@@ -201,7 +201,7 @@ fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &RunVerdict) -> Strin
 }
 
 /// Says how much the verdict rests on.
-fn evidence(run_verdict: &RunVerdict) -> String {
+fn evidence(run_verdict: &Judgement) -> String {
     let mut ok = 0;
     let mut all = 0;
     for counts in run_verdict.operations.values() {

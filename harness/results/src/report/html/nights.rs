@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use checker::sort::SharedSort;
 use faultline_base::sanitize::shortened;
 use faultline_search::campaign::Origin;
 use faultline_search::nights::{Column, Failure, Nights, Status, Tested};
@@ -25,7 +24,7 @@ pub(super) fn tested(origins: &[Origin], notes: &[String]) -> String {
 /// Lists where and when each shard ran.
 pub(super) fn shards(origins: &[Origin]) -> String {
     let mut origins = Vec::from_iter(origins);
-    origins.shared_sort_by_key(|origin| origin.shard);
+    origins.sort_by_key(|origin| origin.shard);
     let row = |it: &&Origin| {
         let shard = it.shard.to_string();
         let build = it.build.to_string();

@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use checker::analysis::{Class, RunVerdict};
+use checker::analysis::{Class, Judgement};
 use checker::history::{Client, Outcome, Source, ValueId, View};
 use checker::nemesis::Note;
 use checker::report::Violation;
@@ -37,7 +37,7 @@ const NAME_CHARS_MAX: usize = 80;
 const FIRST_TEXT: u32 = 1 << 31;
 
 /// Packs the run data for the script.
-pub(super) fn payload(run_data: &RunData, run_verdict: &RunVerdict, quotes: &Quotes) -> String {
+pub(super) fn payload(run_data: &RunData, run_verdict: &Judgement, quotes: &Quotes) -> String {
     let tick = tick(run_data.end);
     let mut columns = Columns { tick, ..Columns::default() };
     let shown = shown(run_data, run_verdict);
@@ -82,7 +82,7 @@ fn tick(end: u64) -> u64 {
 }
 
 /// Chooses the operations to draw: all, or those around the first violation.
-fn shown(run_data: &RunData, run_verdict: &RunVerdict) -> Range<usize> {
+fn shown(run_data: &RunData, run_verdict: &Judgement) -> Range<usize> {
     let count = run_data.operations.len();
     let mut violations = run_verdict.checks.iter().flat_map(|check| &check.violations);
     let culprit = violations.find_map(|violation| places(run_data, violation).last().copied());
@@ -170,7 +170,7 @@ fn sources(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) -> Ve
 /// these were too few. Other operations have 0.
 fn copies(
     run_data: &RunData,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     shown: &Range<usize>,
     columns: &mut Columns,
 ) {
@@ -257,7 +257,7 @@ fn messages(run_data: &RunData, columns: &mut Columns) -> Value {
 /// The most different numbers that messages have.
 const MESSAGE_NUMBERS_MAX: usize = 16;
 
-fn faults(run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
+fn faults(run_verdict: &Judgement, tick: u64) -> Vec<Value> {
     let began = run_verdict.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     began
         .map(|(fault, began)| {
@@ -292,7 +292,7 @@ fn leader_address(run_data: &RunData, tick: u64) -> Vec<Value> {
     moves.collect()
 }
 
-fn violations(run_data: &RunData, run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
+fn violations(run_data: &RunData, run_verdict: &Judgement, tick: u64) -> Vec<Value> {
     let of_checks = run_verdict
         .checks
         .iter()

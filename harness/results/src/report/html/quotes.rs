@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use checker::sort::SharedSort;
 use checker::trace::Trace;
 use faultline_base::console::counted;
 use faultline_base::sanitize::{html as escape, shortened};
@@ -65,7 +64,7 @@ impl Quotes {
         let mut parts = Vec::from_iter((0..=self.log.end()).step_by(length as usize).map(part));
 
         // Quiet parts leave their share to busy ones.
-        parts.shared_sort_by_key(|(_, excerpt)| excerpt.rows.len());
+        parts.sort_by_key(|(_, excerpt)| excerpt.rows.len());
         let mut rows = Vec::new();
         for (left, (from, excerpt)) in (1..=parts.len()).rev().zip(parts) {
             let excerpt = excerpt.within(ROWS_MAX.saturating_sub(rows.len()) / left);
@@ -91,7 +90,7 @@ impl Quotes {
             };
             rows.extend(excerpt.rows.iter().map(cells));
         }
-        rows.shared_sort_by_key(|row| row[0].as_u64());
+        rows.sort_by_key(|row| row[0].as_u64());
         rows
     }
 
@@ -156,7 +155,7 @@ fn class(row: &Row<'_>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use checker::properties::raft;
+    use checker::run_checks::consensus::raft;
     use checker::trace::{Event, Line};
 
     use super::*;

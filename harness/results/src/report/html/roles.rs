@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::history::{History, Stage};
 use checker::nemesis::{FaultKind, FaultLine, Note};
-use checker::properties::shard_leaders::ShardLeaders;
+use checker::timeline::shard_leaders::ShardLeaders;
 use checker::trace::{Event, Trace};
 
 /// The faults that begin by ending the processes of their nodes.

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use checker::history::{History, NEVER, Outcome, ReadOptions};
-use checker::properties::durable_copies::CopiesOverTime;
+use checker::run_checks::durable_copies::CopiesOverTime;
 use checker::trace::{self, Trace};
 
 use super::messages::Message;
@@ -57,7 +57,7 @@ impl RunData {
         let history = History::read_as(&path.join("history.jsonl"), options)?;
         let directory = path.join("trace");
         let traces = if directory.is_dir() {
-            trace::read_dir_with(&directory, &options.limits).context("reading the traces")?
+            trace::read_dir(&directory, &options.limits).context("reading the traces")?
         } else {
             Vec::new()
         };

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use checker::history::ReadOptions;
-use checker::sort::SharedSort;
 use faultline_search::nights::Compared;
 use faultline_search::search::{Coverage, Finding, ScenarioResult, Summary};
 
@@ -99,7 +98,7 @@ fn listing<'a>(title: &str, lines: impl Iterator<Item = &'a str>) -> String {
 fn scenarios(coverage: &[Coverage]) -> String {
     let row = |family: &Coverage| {
         let mut results = Vec::from_iter(&family.results);
-        results.shared_sort_by_key(|(_, result)| **result);
+        results.sort_by_key(|(_, result)| **result);
         let cells: String = results.iter().map(|(name, result)| cell(name, **result)).collect();
         let begun = format!("{} of {}", results.len(), family.scenarios);
         vec![escape(family.family), begun, format!("<div class=\"grid\">{cells}</div>")]

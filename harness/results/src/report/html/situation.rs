@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::History;
 use checker::verdict::FaultReport;
 
@@ -17,7 +17,7 @@ const FAULTS_MAX: usize = 6;
 /// Describes the cluster at `time` and the faults since `since`, a sentence each.
 pub(super) fn describe(
     run_data: &RunData,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     since: u64,
     time: u64,
 ) -> Vec<String> {

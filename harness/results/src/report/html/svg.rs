@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use faultline_base::sanitize::html as escape;
 
 use super::run_data::RunData;
@@ -89,7 +89,7 @@ pub(super) fn paths(height: f64, paths: &str) -> String {
 pub(super) fn chart(
     title: &str,
     run_data: &RunData,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     height: f64,
     draw: impl FnOnce(&TimeScale) -> String,
 ) -> String {
@@ -106,7 +106,7 @@ pub(super) fn chart(
 }
 
 /// Draws a band for each fault, and its name where there is room.
-fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> String {
+fn bands(run_verdict: &Judgement, scale: &TimeScale, end: u64, bottom: f64) -> String {
     let mut svg = String::new();
     let mut labels: Vec<(f64, String)> = Vec::new();
     for fault in &run_verdict.faults {

@@ -1,6 +1,6 @@
 //! The tables of the page.
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::Outcome;
 use checker::mutation::{self, Mutation, Noticed};
 use checker::verdict::{FailureReason, FaultReport, Verdict};
@@ -35,7 +35,7 @@ pub(super) fn incidents(story: &Story<'_>, verdict: Verdict) -> String {
     format!("<h2>Incidents</h2>\n<div id=\"incidents\">{}</div>\n", table(&header, &rows))
 }
 
-pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
+pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &Judgement) -> String {
     let row = |check: skipped::Row| {
         let class = class(check.verdict.unwrap_or(Verdict::Unknown));
         let word = check.word();
@@ -49,8 +49,8 @@ pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String
 }
 
 /// Lists the kinds of mutants, and how many of each the checks detected.
-pub(super) fn mutation_scores(run_verdict: &RunVerdict) -> String {
-    let found = mutation::scores_in(&run_verdict.checks);
+pub(super) fn mutation_scores(run_verdict: &Judgement) -> String {
+    let found = mutation::scores(run_verdict);
     if found.is_empty() {
         return String::new();
     }
@@ -93,7 +93,7 @@ pub(super) fn failures(run_data: &RunData) -> String {
 }
 
 /// Lists outcomes and latencies by kind of operation.
-pub(super) fn operations(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+pub(super) fn operations(run_data: &RunData, run_verdict: &Judgement) -> String {
     let mut rows = Vec::new();
     for (name, counts) in &run_verdict.operations {
         let latencies = latencies(run_data, name);
@@ -122,7 +122,7 @@ pub(super) fn latencies(run_data: &RunData, kind: &str) -> Vec<u64> {
     latencies
 }
 
-pub(super) fn faults(run_verdict: &RunVerdict) -> String {
+pub(super) fn faults(run_verdict: &Judgement) -> String {
     if had_no_faults(run_verdict) {
         return format!("<h2>Faults</h2>\n<p>{NO_FAULTS}</p>\n");
     }
@@ -160,7 +160,7 @@ pub(super) fn about(info: &RunInfo) -> String {
         |name: &str, value: &str| vec![name.into(), format!("<code>{}</code>", escape(value))];
     let mut rows = vec![
         row("started", &info.started),
-        row("nodes", &info.nodes.join(", ")),
+        row("nodes", &info.plan.nodes.join(", ")),
         row("host", &host.join(", ")),
         row("faultline", &format!("{}, commit {commit}", info.faultline)),
     ];

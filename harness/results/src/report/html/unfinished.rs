@@ -1,8 +1,7 @@
 //! The page of a run without a verdict: it goes on, or it failed.
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::input::InputLimits;
-use checker::properties::faults_effective;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::sanitize::{self, html as escape};
 
@@ -18,13 +17,12 @@ const SCRIPT: &str = include_str!("script/live.js");
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     let run_data = RunData::read(&run.path, &(*limits).into())?;
     let history = &run_data.history;
-    let run_verdict = sanitize::texts(&RunVerdict {
-        verdict: Verdict::Unknown,
-        faults: faults_effective::faults(history).into_iter().map(active).collect(),
-        operations: history.counts(),
-        failures: history.failures(),
-        ..RunVerdict::of_checks(Vec::new())
-    });
+    let mut verdict = Judgement::of_checks(Vec::new());
+    verdict.verdict = Verdict::Unknown;
+    verdict.faults = checker::timeline::faults::faults(history).into_iter().map(active).collect();
+    verdict.operations = history.counts();
+    verdict.failures = history.failures();
+    let run_verdict = sanitize::texts(&verdict);
     let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
     let (word, state, script) = if run.is_running() {
         ("RUNNING", running(&run_data), format!("<script>{SCRIPT}</script>"))
@@ -47,8 +45,9 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
 }
 
 /// Gives a fault that has not ended the benefit of the doubt: its effect is recorded at its end.
-fn active(fault: FaultReport) -> FaultReport {
-    FaultReport { effective: fault.effective || fault.ended.is_none(), ..fault }
+fn active(mut fault: FaultReport) -> FaultReport {
+    fault.effective |= fault.ended.is_none();
+    fault
 }
 
 fn running(run_data: &RunData) -> String {

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use checker::analysis::{Class, RunVerdict};
+use checker::analysis::{Class, Judgement};
 use checker::report::{OperationReport, Violation};
 use faultline_base::console::counted;
 use faultline_base::sanitize::html as escape;
@@ -27,7 +27,7 @@ const LABELLED: f64 = 9.0;
 /// Formats the first violation of each kind, and then all others.
 pub(super) fn sections(
     run_data: &RunData,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     story: &Story<'_>,
     quotes: &Quotes,
 ) -> String {
@@ -67,7 +67,7 @@ pub(super) fn sections(
 /// Formats one violation. It has an `entry` if it is the first of its kind.
 fn section(
     run_data: &RunData,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     quotes: &Quotes,
     number: usize,
     violation: &Violation,

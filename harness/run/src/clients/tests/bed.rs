@@ -4,9 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::analysis::{AnalysisOptions, judge};
-use checker::properties::Options;
-use checker::verdict::Judgement;
+use checker::analysis::{Judgement, Settings, analyze};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::objects::ObjectFile;
 use faultline_spec::workload::Workload;
@@ -65,14 +63,15 @@ impl<'a> ToyRun<'a> {
 
     pub(super) fn check(&self) -> Judgement {
         let work = &self.workload.workload;
-        let options = Options {
-            redelivers_within: Some(self.workload.quiet_time().as_nanos() as u64),
-            ..work.checker_options(false)
-        };
+        let mut options = work.checker_options(false);
+        options.redelivers_within = Some(self.workload.quiet_time().as_nanos() as u64);
         let model = work.model();
         let object = work.custom.as_ref().map(ObjectFile::for_checker);
-        let options = AnalysisOptions { model: Some(model), object, options, ..Default::default() };
-        judge(&self.directory.path().join("history.jsonl"), &options).unwrap().judgement
+        let mut settings = Settings::default();
+        settings.model = Some(model);
+        settings.object = object;
+        settings.options = options;
+        analyze(&self.directory.path().join("history.jsonl"), &settings).unwrap().judgement
     }
 }
 

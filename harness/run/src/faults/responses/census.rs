@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use checker::sort::SharedSort;
 use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_net::LinkName;
 use faultline_spec::plan::CLIENTS;
@@ -33,7 +32,7 @@ impl Census {
     /// Returns each kind with its number of requests: commits first, and then the frequent ones.
     pub(super) fn kinds(&self) -> Vec<(RequestKind, u64)> {
         let mut kinds = Vec::from_iter(self.0.clone());
-        kinds.shared_sort_by_key(|(kind, count)| (kind.purpose, std::cmp::Reverse(*count)));
+        kinds.sort_by_key(|(kind, count)| (kind.purpose, std::cmp::Reverse(*count)));
         kinds
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::commands::StaleConnections;
+use checker::run_checks::commands::StaleConnections;
 use faultline_base::calls::Call;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize;

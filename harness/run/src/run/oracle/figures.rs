@@ -2,14 +2,14 @@
 
 use std::ops::Range;
 
-use checker::analysis::RunVerdict;
-use checker::report::Report;
+use checker::analysis::Judgement;
+use checker::report::CheckReport;
 
 use super::script::{Goal, Kinds, Millis, Script};
 use super::truth::{Oracle, length, overlap};
 
 /// Says which figure of a limit on gaps is wrong by more than the pace of the clients.
-pub(super) fn wrong_figure(oracle: &Oracle<'_>, verdict: &RunVerdict) -> Option<&'static str> {
+pub(super) fn wrong_figure(oracle: &Oracle<'_>, verdict: &Judgement) -> Option<&'static str> {
     let Script { goal, trouble, rest, faults, clients, .. } = oracle.script;
     let (report, kinds) = match *goal {
         Goal::Progress(kinds) => (verdict.check("progress")?, kinds),
@@ -41,16 +41,16 @@ pub(super) fn wrong_figure(oracle: &Oracle<'_>, verdict: &RunVerdict) -> Option<
     if right_end.contains(&reported.end) { None } else { Some("the outage has a wrong end") }
 }
 
-fn longest_gap(goal: Goal, report: &Report) -> Millis {
+fn longest_gap(goal: Goal, report: &CheckReport) -> Millis {
     let figure = match goal {
-        Goal::GapMax(Kinds::Reads) => &report.metrics["longest_gap_by_operation_ns"]["read"],
-        Goal::GapMax(Kinds::Writes) => &report.metrics["longest_gap_by_operation_ns"]["write"],
-        _ => &report.metrics["longest_gap_ns"],
+        Goal::GapMax(Kinds::Reads) => &report.figures["longest_gap_by_operation_ns"]["read"],
+        Goal::GapMax(Kinds::Writes) => &report.figures["longest_gap_by_operation_ns"]["write"],
+        _ => &report.figures["longest_gap_ns"],
     };
     millis(figure.as_u64().unwrap())
 }
 
-fn outages(report: &Report) -> impl Iterator<Item = Range<Millis>> {
+fn outages(report: &CheckReport) -> impl Iterator<Item = Range<Millis>> {
     let outages = report.violations.iter().filter_map(|violation| violation.outage.as_ref());
     outages.map(|outage| millis(outage.time.start)..millis(outage.time.end))
 }

@@ -15,7 +15,7 @@ mod truth;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::report::{Warning, WarningKind};
 use checker::verdict::Verdict;
 
@@ -148,7 +148,7 @@ fn of_goal(script: &Script, played: &Played) -> Grade {
 }
 
 /// Returns the result under `--deny-warnings`, apart from the warnings about the workload.
-fn of_whole_run(verdict: &RunVerdict) -> Grade {
+fn of_whole_run(verdict: &Judgement) -> Grade {
     of_verdict(verdict.verdict).max(doubt_if(verdict.warnings.iter().any(|it| it.is_outage())))
 }
 
@@ -164,7 +164,7 @@ fn doubt_if(has_doubt: bool) -> Grade {
     if has_doubt { Grade::Doubt } else { Grade::Pass }
 }
 
-fn show(script: &Script, verdict: &RunVerdict) {
+fn show(script: &Script, verdict: &Judgement) {
     println!("{script:?}");
     for check in &verdict.checks {
         println!("  {:?} {}: {}", check.verdict, check.name, check.summary());

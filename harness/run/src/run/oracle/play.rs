@@ -7,11 +7,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::analysis::{RunVerdict, Settings, analyze};
+use checker::analysis::{Judgement, Settings, analyze};
 use checker::history::Stage;
 use checker::nemesis::{NodeLine, Note};
-use checker::properties::baseline::{EXTRA_WAIT, Throughput};
-use checker::properties::host;
+use checker::timeline::baseline::{EXTRA_WAIT, Throughput};
+use checker::timeline::host;
 use faultline_base::recorder::{Leaders, Line, Recorder};
 use faultline_os::processes::Programs;
 use faultline_spec::workload::Workload;
@@ -28,7 +28,7 @@ use crate::faults::FullRecovery;
 use crate::observer::Observer;
 use crate::run::Options;
 use crate::run::baseline::end_of_wait;
-use crate::run::description::{check_plan, demands, is_routed};
+use crate::run::description::{demands, is_routed, plan};
 use crate::run::limits::{FINAL_READS_LIMIT, recovery_limit, slow_host_limit, unreadable_key_wait};
 use crate::run::test_bed::phase;
 
@@ -36,7 +36,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A run that has ended.
 pub(super) struct Played {
-    pub(super) verdict: RunVerdict,
+    pub(super) verdict: Judgement,
     /// What the server saw.
     pub(super) log: Log,
     /// When a rule with `after: recovery` could begin after the last fault.
@@ -71,7 +71,7 @@ pub(super) fn play(script: &Script, directory: &Path) -> Played {
     });
 
     write_plan(&workload, directory);
-    let verdict = analyze(directory, &Settings::default()).unwrap().run_verdict().clone();
+    let verdict = analyze(directory, &Settings::default()).unwrap().judgement;
     Played { verdict, log, next_rule }
 }
 
@@ -247,13 +247,12 @@ impl<'a> Player<'a> {
 
 /// Writes `run.json`, without the checks of consistency.
 fn write_plan(workload: &Workload, directory: &Path) {
-    let mut plan = check_plan(workload, &options());
+    let mut plan = plan(workload, &options());
     plan.model = "availability".into();
     plan.checks.clear();
     plan.optional_checks.clear();
     plan.keys.clear();
-    let run = json!({ "judge": plan, "demands": demands(workload) });
-    std::fs::write(directory.join("run.json"), run.to_string()).unwrap();
+    std::fs::write(directory.join("run.json"), json!(plan).to_string()).unwrap();
 }
 
 fn options() -> Options {
@@ -278,6 +277,5 @@ fn options() -> Options {
         simulated: true,
         schedule: None,
         prepared: None,
-        rules_must_take_effect: false,
     }
 }

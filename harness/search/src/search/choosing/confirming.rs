@@ -9,8 +9,6 @@
 
 use std::collections::BTreeMap;
 
-use checker::sort::SharedSort;
-
 use crate::search::job::{Job, Jobs};
 use crate::search::state::findings::{Group, Stage};
 use crate::search::state::record::Purpose;
@@ -106,7 +104,7 @@ fn by_urgency<'a>(jobs: &Jobs<'a>) -> Vec<&'a Group> {
         *runs_of_kind.entry(kind(group)).or_default() += group.confirming.runs;
     }
     let mut waiting = Vec::from_iter(all.iter().filter(|group| needs_run(jobs, group)));
-    waiting.shared_sort_by_key(|it| (comes_last(it), runs_of_kind[&kind(it)], it.is_reproduced()));
+    waiting.sort_by_key(|it| (comes_last(it), runs_of_kind[&kind(it)], it.is_reproduced()));
     waiting
 }
 

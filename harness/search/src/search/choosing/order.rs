@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 
-use checker::sort::SharedSort;
 use faultline_base::random::stream;
 
 use crate::search::job::Jobs;
@@ -76,14 +75,14 @@ impl Chooser<'_> {
     pub(crate) fn choose(&self) -> Option<Vec<Scenario>> {
         let open = self.open_scenarios();
         let mut shares = self.shares();
-        shares.shared_sort_by(|a, b| self.progress(a, &open).total_cmp(&self.progress(b, &open)));
+        shares.sort_by(|a, b| self.progress(a, &open).total_cmp(&self.progress(b, &open)));
 
         for mut share in shares {
             share.families.retain(|family| self.seconds_each(*family) <= self.jobs.left);
-            share.families.shared_sort_by_key(|it| (self.rounds(*it, &open), self.clusters(*it)));
+            share.families.sort_by_key(|it| (self.rounds(*it, &open), self.clusters(*it)));
             let mut turns = share.families.into_iter().map(|it| self.scenarios(it, &open));
             if let Some(mut scenarios) = turns.find(|scenarios| !scenarios.is_empty()) {
-                scenarios.shared_sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
+                scenarios.sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
                 return Some(scenarios);
             }
         }
@@ -131,7 +130,7 @@ impl Chooser<'_> {
     fn open_scenarios(&self) -> Open<'_> {
         let findings = &self.jobs.state.findings;
         let mut all = Vec::from_iter(self.catalog.iter().filter(|(it, _)| self.is_available(it)));
-        all.shared_sort_by_key(|(it, place)| {
+        all.sort_by_key(|(it, place)| {
             let Rank { is_postponed, round, frequency } = it.rank;
             let may_repeat = findings.is_triggered_by(&it.needs);
             (self.tries(it), is_postponed, round, may_repeat, frequency, *place)

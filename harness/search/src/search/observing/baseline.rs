@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checker::analysis::Unknown;
 use checker::history::Cause;
-use checker::properties::{commands, evidence, final_reads, invariants};
+use checker::run_checks::{commands, evidence, final_reads, invariants};
 use checker::verdict::Verdict;
 use checker_timeline::responses::is_served;
 

@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use checker::analysis::{RunVerdict, Unknown};
+use checker::analysis::{Judgement, Unknown};
 use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::nemesis::{FaultLine, NodeLine, Note};
-use checker::properties::{
+use checker::report::CheckReport;
+use checker::run_checks::{
     commands, convergence, durable_copies, evidence, node_logs, nodes_alive, progress, recovery,
 };
-use checker::report::Report;
 use checker::verdict::{FaultReport, Verdict};
 use checker_timeline::outages::Gaps;
 use checker_timeline::symptoms::Processes;
@@ -44,7 +44,7 @@ const NOT_SUPPORTED: &str = "error 10:";
 struct Observed<'a> {
     job: &'a Job,
     directory: &'a Path,
-    run_verdict: &'a RunVerdict,
+    run_verdict: &'a Judgement,
     history: History,
     /// The time of each rule with `after` that began, until the next one does.
     spans: Vec<Range<u64>>,
@@ -237,7 +237,7 @@ impl Observed<'_> {
 
     /// Whether the user has set the time limit of a check. A limit that the search has chosen gives
     /// a stall instead (`stalls.rs`).
-    fn is_users_limit(&self, check: &Report) -> bool {
+    fn is_users_limit(&self, check: &CheckReport) -> bool {
         match check.name.as_str() {
             recovery::NAME => self.job.requires_recovery,
             progress::NAME => self.job.requires_progress,
@@ -269,7 +269,7 @@ impl Observed<'_> {
         note.lines(&self.history)
     }
 
-    fn check(&self, name: &str) -> Option<&Report> {
+    fn check(&self, name: &str) -> Option<&CheckReport> {
         self.run_verdict.check(name)
     }
 
@@ -301,14 +301,14 @@ impl Observed<'_> {
 
     /// Returns the outcome of a run without a violation, and the cause if that is unknown.
     fn outcome(&self) -> (Outcome, Option<UnknownCause>) {
-        let is_open = |check: &&Report| {
+        let is_open = |check: &&CheckReport| {
             let is_ignored = check.name == durable_copies::NAME || has_only_injected_status(check);
             check.verdict != Verdict::Valid && !is_ignored
         };
         // Missing evidence decides the search. A cluster that did not recover explains the others.
         let cause = Unknown::of(self.run_verdict).map(|unknown| &unknown.check.name);
         // `false` sorts first: the evidence check, then violated checks, then the unknown one.
-        let rank = |check: &&Report| {
+        let rank = |check: &&CheckReport| {
             (
                 check.name != evidence::NAME,
                 check.verdict != Verdict::Invalid,
@@ -460,13 +460,13 @@ impl Observed<'_> {
 
     /// Returns the fewest durable copies that an acknowledged write had.
     fn copies(&self) -> Option<u64> {
-        let counts = self.check(durable_copies::NAME)?.metrics.get("writes_by_copies")?;
+        let counts = self.check(durable_copies::NAME)?.figures.get("writes_by_copies")?;
         counts.as_object()?.keys().filter_map(|copies| copies.parse().ok()).min()
     }
 }
 
 /// Whether a check is violated only because clients believed an injected status.
-fn has_only_injected_status(check: &Report) -> bool {
+fn has_only_injected_status(check: &CheckReport) -> bool {
     let believed = &check.attachments.from_injected_status;
     !believed.is_empty() && check.fingerprints().iter().all(|it| believed.contains(it))
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checker::analysis::RunVerdict;
+use checker::analysis::Judgement;
 use checker::history::History;
-use checker::properties::{convergence, progress, recovery};
-use checker::report::{Report, Signature, Violation, without_signature};
+use checker::report::{CheckReport, Signature, Violation, without_signature};
+use checker::run_checks::{convergence, progress, recovery};
 use checker::verdict::Verdict;
 
 use crate::search::job::Job;
@@ -19,12 +19,12 @@ use crate::shrink::list;
 /// rule that began.
 pub(crate) fn sightings(
     job: &Job,
-    run_verdict: &RunVerdict,
+    run_verdict: &Judgement,
     history: &History,
     spans: &[Range<u64>],
 ) -> Vec<Sighting> {
     // The search's own limits give stalls instead.
-    let counts = |check: &&Report| match check.name.as_str() {
+    let counts = |check: &&CheckReport| match check.name.as_str() {
         recovery::NAME => job.requires_recovery,
         progress::NAME => !job.expects_failover,
         _ => true,
@@ -61,7 +61,7 @@ pub(crate) fn sightings(
 
 fn sighting(
     job: &Job,
-    check: &Report,
+    check: &CheckReport,
     violation: Option<&Violation>,
     spans: &[Range<u64>],
 ) -> Sighting {
@@ -83,7 +83,7 @@ fn sighting(
 
 /// Returns a suspicion if a violation rests only on a status that the search has injected. The
 /// client may be right to believe that status, and has done nothing else.
-pub(crate) fn believed_status(run_verdict: &RunVerdict) -> Option<Suspicion> {
+pub(crate) fn believed_status(run_verdict: &Judgement) -> Option<Suspicion> {
     let mut checks = run_verdict.checks.iter();
     let fingerprint = checks.find_map(|check| check.attachments.from_injected_status.first())?;
     let text = format!(
@@ -96,7 +96,7 @@ pub(crate) fn believed_status(run_verdict: &RunVerdict) -> Option<Suspicion> {
 
 /// Describes a violation that a check saw, but could not blame on the system. Bugs are rare, so
 /// other runs that pass do not outweigh it.
-pub(crate) fn withheld(check: &Report, is_users_limit: bool) -> Option<String> {
+pub(crate) fn withheld(check: &CheckReport, is_users_limit: bool) -> Option<String> {
     let is_late = is_users_limit && check.is_exempt();
     let may_be_violated = is_late || check.has_possible_violation;
     if check.verdict != Verdict::Unknown || !may_be_violated {

@@ -5,13 +5,11 @@ use std::ops::Range;
 
 use checker::history::{Event, Stage};
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::baseline::Throughput;
-use checker::properties::commands::{End, Execution};
-use checker::properties::{
-    ADAPTERS_WERE_STARTING, degradation, final_reads, nodes_alive, progress, recovery,
-    were_adapters_starting,
-};
-use checker::report::{Outage, Report, Violation, Warning, WarningKind};
+use checker::report::{CheckReport, Outage, Violation, Warning, WarningKind};
+use checker::run_checks::commands::{End, Execution};
+use checker::run_checks::exemptions::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};
+use checker::run_checks::{degradation, final_reads, nodes_alive, progress, recovery};
+use checker::timeline::baseline::Throughput;
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
 use serde::Deserialize;
@@ -145,7 +143,7 @@ impl Observed<'_> {
 
     /// Returns how much a check proves about a wait that was in vain. A wait that `was_cut_short`
     /// is a suspicion, which causes a repetition, unless this run is a repetition itself.
-    fn certainty(&self, check: Option<&Report>, was_cut_short: bool) -> Option<Certainty> {
+    fn certainty(&self, check: Option<&CheckReport>, was_cut_short: bool) -> Option<Certainty> {
         match check {
             Some(check) if check.verdict == Verdict::Invalid => Some(Certainty::Violation),
             Some(check) if check.is_exempt() => Some(Certainty::Unexplained),

@@ -3,9 +3,8 @@
 //! A crash or an outage is grouped by its signature. Everything else is grouped by the mildest kind
 //! of fault that showed it.
 
-use checker::properties::{commands, invariants, node_logs, nodes_alive, state_digests};
 use checker::report::{check_of, is_outage, status_only, without_signature};
-use checker::sort::SharedSort;
+use checker::run_checks::{commands, invariants, node_logs, nodes_alive, state_digests};
 
 use crate::campaign::Known;
 use crate::search::needs::Harshness;
@@ -16,7 +15,7 @@ use crate::search::state::findings::{Findings, Group};
 pub(crate) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut all = findings.groups().to_vec();
     // The first of a cause gives it its title and its workload.
-    all.shared_sort_by_key(|it| {
+    all.sort_by_key(|it| {
         // Only a title shows programs that a stale read is a loss of data.
         let is_labelled = it.fingerprint == DATA_LOSS;
         (it.needs.has_fault(), !is_labelled, !loses_data(it), !diverges(it), !it.is_reproduced())

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use checker::report::{Warning, with_outage_signature, without_detail};
-use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 use serde::Serialize;
@@ -222,7 +221,7 @@ impl Summary {
             }
             let has_title = |finding: &&Finding| finding.title == first.title;
             let mut variants = Vec::from_iter(self.findings.iter().filter(has_title));
-            variants.shared_sort_by_key(|it| {
+            variants.sort_by_key(|it| {
                 let is_named = it.title == it.symptom;
                 (it.known, !is_named, !it.shrunk, it.reproduced.hits == 0, it.needs.len())
             });

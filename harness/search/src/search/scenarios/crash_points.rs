@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use checker::history::Event;
 use checker::nemesis::{FaultLine, Note};
-use checker::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -88,7 +87,7 @@ pub(crate) fn targets<'a>(writer: &Writer<'_>, points: &'a [CrashPoint]) -> Vec<
         }
     }
 
-    all.shared_sort_by_key(|target| Reverse(target.point.count));
+    all.sort_by_key(|target| Reverse(target.point.count));
     let mut earlier_phases = BTreeMap::<_, usize>::new();
     for Target { point, rank, .. } in &mut all {
         let earlier = earlier_phases.entry((&point.on, &point.files)).or_default();
@@ -183,7 +182,7 @@ pub(crate) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
             files: files.into(),
         });
     }
-    points.shared_sort_by_key(|point| point.total);
+    points.sort_by_key(|point| point.total);
     points
 }
 

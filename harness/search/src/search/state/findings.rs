@@ -9,7 +9,6 @@ use std::fmt::Display;
 use std::path::PathBuf;
 
 use checker::report::{Signature, with_outage_signature, without_detail, without_signature};
-use checker::sort::SharedSort;
 use serde_json::Value;
 
 use super::data_loss::{is_stale_read, of_checker};
@@ -280,7 +279,7 @@ impl Findings {
                 None => add_group(&mut groups, self.group(seen)),
             }
         }
-        groups.shared_sort_by(|a, b| a.first.total_cmp(&b.first));
+        groups.sort_by(|a, b| a.first.total_cmp(&b.first));
 
         // Any group of stale reads may have absorbed one that never had the former name.
         let is_plain = |seen: &Seen| is_stale_read(&seen.fingerprint) && seen.alias.is_none();

@@ -11,8 +11,8 @@ pub(super) mod stalls;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::properties::{evidence, nodes_alive};
 use checker::report::check_of;
+use checker::run_checks::{evidence, nodes_alive};
 
 use self::endings::Endings;
 use self::findings::Findings;

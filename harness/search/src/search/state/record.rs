@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::properties::evidence;
 use checker::report::Signature;
+use checker::run_checks::evidence;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use anyhow::bail;
 use checker::history::Access;
-use checker::sort::SharedSort;
 use faultline_spec::workload::ObjectKind;
 use serde_json::{Value, json};
 
@@ -74,9 +73,7 @@ pub(crate) fn offered(
         (None, Some(file)) => file.client_names(),
         (None, None) => vec!["register", "list-append", "set-full", "counter", "lock", "stream"],
     };
-    names.shared_sort_by_key(|name| {
-        SENSITIVE.iter().position(|it| it == name).unwrap_or(usize::MAX)
-    });
+    names.sort_by_key(|name| SENSITIVE.iter().position(|it| it == name).unwrap_or(usize::MAX));
     let mut clients = Vec::new();
     let mut omitted = subject.omitted.clone();
     for name in names.iter().filter(|name| subject.allows(name)) {

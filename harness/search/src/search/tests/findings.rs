@@ -3,8 +3,8 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use checker::properties::final_reads;
-use checker::report::Report;
+use checker::report::CheckReport;
+use checker::run_checks::final_reads;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::random::stream;
 use serde_json::Value;
@@ -330,7 +330,7 @@ fn outage_that_ended_does_not_hide_another_with_the_same_faults() {
 
 #[test]
 fn one_withheld_violation_keeps_a_search_from_passing() {
-    let mut check = Report::new("commands", Verdict::Unknown, "required, but not reached: a");
+    let mut check = CheckReport::new("commands", Verdict::Unknown, "required, but not reached: a");
     assert_eq!(withheld(&check, false), None);
     check.has_possible_violation = true;
     let why = withheld(&check, false);
@@ -391,9 +391,9 @@ fn stall_without_faults_lets_a_search_go_on_but_not_pass() {
 
 #[test]
 fn limit_of_the_user_that_a_slow_host_exempted_is_a_possible_violation() {
-    use checker::report::Report;
+    use checker::report::CheckReport;
     use checker::verdict::Verdict;
-    let mut late = Report::new("recovery", Verdict::Unknown, "late");
+    let mut late = CheckReport::new("recovery", Verdict::Unknown, "late");
     late.exempt_ns = Some(1);
     assert_eq!(withheld(&late, true).unwrap(), "possible violation: recovery: late");
     assert_eq!(withheld(&late, false), None);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use checker::analysis::RunVerdict;
-use checker::report::Report;
+use checker::analysis::Judgement;
+use checker::report::CheckReport;
 use faultline_spec::yaml::Setting;
 use serde_json::json;
 
@@ -115,8 +115,8 @@ fn limit_for_brokers_leaves_the_other_clients_alone() {
 #[test]
 fn only_a_progress_limit_of_the_search_is_a_guess() {
     let is_guess = |subject: &Subject| {
-        let checks = vec![Report::invalid("progress", "stalled", Vec::new())];
-        let run = RunVerdict::of_checks(checks);
+        let checks = vec![CheckReport::invalid("progress", "stalled", Vec::new())];
+        let run = Judgement::of_checks(checks);
         sightings(
             &jobs(subject, &State::default()).baseline(),
             &run,

@@ -1,6 +1,6 @@
 //! Validates the key `checks`.
 
-use checker::properties::raft;
+use checker::run_checks::consensus::raft;
 use faultline_spec::workload::{Check, Selection};
 use faultline_spec::yaml::Segment;
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checker::sort::SharedSort;
 use faultline_spec::workload::{
     Fault, NODES_MAX, ROLE_NODES_MAX, VOTERS_MAX, Workload, latest_generator,
 };
@@ -33,7 +32,7 @@ pub(super) fn validate(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     }
     check.checks();
     check.expectations();
-    check.problems.shared_sort_by_key(|problem| problem.place);
+    check.problems.sort_by_key(|problem| problem.place);
     check.problems
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::properties::raft;
+use checker::run_checks::consensus::raft;
 use faultline_spec::plan::{final_steps, preparations};
 use faultline_spec::workload::{Check, LinkKind, ObjectKind, SystemKind, SystemSection, Work};
 use faultline_spec::yaml::{Diagnostic, Segment, suggest};

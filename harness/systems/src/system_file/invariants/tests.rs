@@ -1,4 +1,4 @@
-use checker::properties::invariants::Totals;
+use checker::run_checks::invariants::Totals;
 use faultline_spec::template::Scope;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use checker::properties::invariants::{Counterexample, Sample, Totals};
+use checker::run_checks::invariants::{Counterexample, Sample, Totals};
 use faultline_base::sanitize::shortened;
 use faultline_spec::template::{Expression, Scope};
 use serde_json::{Number, Value};

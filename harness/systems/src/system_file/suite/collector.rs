@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use checker::properties::commands::{Assertion, DOUBT, Execution, State, UNKNOWN_SOURCE};
+use checker::run_checks::commands::{Assertion, DOUBT, Execution, State, UNKNOWN_SOURCE};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_os::sink::Receiver;
 use serde_json::json;

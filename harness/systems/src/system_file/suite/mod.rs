@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Error, bail};
-use checker::properties::commands::Outline;
+use checker::run_checks::commands::Outline;
 use faultline_base::random::stream;
 use faultline_os::container::Bind;
 use faultline_os::spawner::{Placement, Spawner};

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use checker::properties::commands::{Assertion, State};
+use checker::run_checks::commands::{Assertion, State};
 use faultline_base::sanitize::secrets::masked;
 use regex::{Captures, Regex};
 use serde_json::{Deserializer, Value};

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::{fmt, io};
 
 use anyhow::{Context, ensure};
-use checker::properties::commands::Execution;
+use checker::run_checks::commands::Execution;
 use faultline_base::bounded_file::read_bytes;
 use faultline_os::container::{Bind, Container};
 use faultline_os::processes::make_private;

@@ -21,8 +21,9 @@ use checker::analysis::Limits;
 use checker::history::History;
 use checker::linearizability;
 use checker::models::Model;
-use checker::properties::raft;
-use checker::verdict::{CheckReport, Verdict};
+use checker::report::CheckReport;
+use checker::run_checks::consensus::raft;
+use checker::verdict::Verdict;
 
 use self::cluster::Sim;
 use crate::bug::Bug;
@@ -122,7 +123,7 @@ fn run(seed: u64, bug: Option<Bug>) -> Run {
     Run {
         counters: sim.counters,
         linearizable: linearizability::check(&history, Model::CasRegister, &Limits::default()),
-        raft: raft::INVARIANTS.iter().map(|(_, check)| check(&sim.traces).into()).collect(),
+        raft: raft::INVARIANTS.iter().map(|(_, check)| check(&sim.traces)).collect(),
         history: lines.join("\n"),
     }
 }

@@ -69,16 +69,14 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     let outcome = if accused.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
     let at = seconds(end);
     let object = object_name(accused, &object);
-    Violation {
-        fingerprint: Fingerprint::of_object("impossible result", accused.key().is_some(), &object),
-        summary: format!("{object}: impossible result at {at}: {process} {outcome} {words}"),
-        time: Some(end),
-        key: accused.key().map(|key| key.into_owned()),
+    Violation::new(
+        Fingerprint::of_object("impossible result", accused.key().is_some(), &object),
+        format!("{object}: impossible result at {at}: {process} {outcome} {words}"),
         explanation,
-        operations: evidence.shown(),
-        cycle: vec![],
-        outage: None,
-    }
+    )
+    .at(end)
+    .on_key(accused.key().map(|key| key.into_owned()))
+    .with_operations(evidence.shown())
 }
 
 impl<S: Specification + ?Sized> Evidence<'_, S> {
@@ -124,9 +122,9 @@ impl<S: Specification + ?Sized> Evidence<'_, S> {
         places.drain(..places.len().saturating_sub(SHOWN_MAX - accused.len()));
         places.extend(accused);
         places.sort_unstable();
-        let report = |place: u32| OperationReport {
-            operation: self.describe(place),
-            ..OperationReport::of(self.history.view(place as usize))
+        let report = |place: u32| {
+            OperationReport::of(self.history.view(place as usize))
+                .described_as(self.describe(place))
         };
         places.into_iter().map(report).collect()
     }

@@ -99,7 +99,7 @@ impl Kind<'_> {
             Ending::Unknown | Ending::Forbidden => None,
         };
         let is_refused = self.ending == Ending::Forbidden;
-        Call { f: self.f, argument: &self.argument, result, is_refused }
+        Call::new(self.f, &self.argument, result).refused(is_refused)
     }
 }
 

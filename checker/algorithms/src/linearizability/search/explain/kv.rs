@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use checker_base::history::{History, Outcome, View};
-use checker_base::sort::SharedSort;
 use checker_base::text::{counted, describe, describe_value};
 
 /// Why a `get` cannot have returned its text.
@@ -282,7 +281,7 @@ impl<'a> Explainer<'a> {
         };
         let happened = self.changes.iter().filter(|change| change.may_have_happened());
         let mut found: Vec<_> = happened.filter(is_once).collect();
-        found.shared_sort_by_key(|change| self.seen.find(&change.text));
+        found.sort_by_key(|change| self.seen.find(&change.text));
 
         // Go through the pieces in the order of the string. None may have completed before an
         // earlier piece began.

@@ -115,7 +115,7 @@ fn violation_that_needs_a_marked_outcome_is_unknown() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("history.jsonl");
         std::fs::write(&path, String::from_iter(lines.iter().map(|it| format!("{it}\n")))).unwrap();
-        let checked = faultline_spec::objects::evaluate(&path, &<_>::default()).unwrap();
+        let checked = faultline_spec::objects::analyze(&path, &<_>::default()).unwrap();
         assert_eq!(checked.judgement.checks[0].verdict, verdict, "{operations:?}");
     }
 }

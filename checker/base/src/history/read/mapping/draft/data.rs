@@ -12,7 +12,6 @@ use crate::history::read::interpretation::fields::Role;
 use crate::history::read::interpretation::status::{self, Hint};
 use crate::history::read::records::record::is_expected;
 use crate::history::{Access, field_name, is_observer};
-use crate::sort::SharedSort;
 
 /// Where the operations of a file have their data.
 pub(super) struct Data<'a> {
@@ -274,7 +273,7 @@ impl Places {
         let named = self.outputs.iter().rev().filter(|it| is_named_output(it) || is_input(it));
         let mut named: Vec<_> =
             named.filter(|it| !it.distinct(&group.responses).is_empty()).collect();
-        named.shared_sort_by_key(|field| !field.is_output());
+        named.sort_by_key(|field| !field.is_output());
         named
     }
 }

@@ -11,7 +11,6 @@ use crate::history::read::interpretation::moment;
 use crate::history::read::records::calls::{CALLS, IDS, TIMES, is_one};
 use crate::history::read::syntax::edn::words;
 use crate::history::{Access, field_name, is_observer};
-use crate::sort::SharedSort;
 
 /// A field with more values is an identifier, and not the name of the operation.
 const OPERATIONS_MAX: usize = 24;
@@ -299,7 +298,7 @@ fn median_gap(starts: &[Option<f64>], ends: &[Option<f64>]) -> Option<f64> {
             _ => {}
         }
     }
-    gaps.shared_sort_by(f64::total_cmp);
+    gaps.sort_by(f64::total_cmp);
     gaps.get(gaps.len() / 2).copied()
 }
 

@@ -16,7 +16,6 @@ use crate::history::read::interpretation::moment;
 use crate::history::read::options::field_map::FieldMap;
 use crate::history::read::syntax::text::{Place, no_event};
 use crate::input::InputLimits;
-use crate::sort::SharedSort;
 
 /// How many records a draft examines.
 pub(super) const RECORDS_MAX: usize = 20_000;
@@ -118,7 +117,7 @@ pub(super) fn fields(records: &[&Value]) -> Vec<Field> {
     let mut all = BTreeSet::new();
     records.iter().for_each(|record| add_fields(record, &Field(Vec::new()), &mut all));
     let mut all = Vec::from_iter(all);
-    all.shared_sort_by_key(|field| field.0.len());
+    all.sort_by_key(|field| field.0.len());
     all
 }
 

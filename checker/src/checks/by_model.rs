@@ -2,10 +2,9 @@
 
 use checker_algorithms::linearizability::Limits;
 use checker_base::history::History;
-use checker_base::models::{Family, Model};
-use checker_base::options::CheckOptions;
+use checker_base::models::Model;
 use checker_base::options::Options;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_history_checks::{
     bank, bounded_staleness, counter_bounds, delivery, echo, eventual_counter, latency, lease,
@@ -15,50 +14,37 @@ use checker_history_checks::{
 use checker_run_checks::{availability, state_digests};
 use checker_timeline::host::{Exemption, Host};
 
-use super::guard;
-
-/// Checks one property of a history. The verdict is unknown for a model that is not a property.
-pub(super) fn check(history: &History, property: Model, options: &Options) -> Report {
-    if property.family() == Family::Property
-        && let Some(report) = guard::truncated(history, property)
-    {
-        return report;
-    }
-    let check = || at_end(history, property, &options.clone().into(), &Limits::default());
-    guard::isolated(property.name(), check).map_or_else(|report| *report, guard::without_initial)
-}
-
 /// Checks a complete history.
 pub(crate) fn at_end(
     history: &History,
     model: Model,
-    options: &CheckOptions,
+    options: &Options,
     limits: &Limits,
-) -> Report {
+) -> CheckReport {
     match model {
         Model::Availability => availability::check(history, options),
         Model::Bank => bank::check(history, options.total, options.negative_balances),
-        Model::BoundedStaleness => bounded_staleness::check_within(history, options, limits),
+        Model::BoundedStaleness => bounded_staleness::check(history, options, limits),
         Model::CounterBounds => counter_bounds::check(history),
         Model::Delivery => check_delivery(history, options),
         Model::Echo => echo::check(history),
-        Model::EventualCounter => eventual_counter::check_with(history, options),
+        Model::EventualCounter => eventual_counter::check(history, options),
         Model::Latency => check_latency(history, options),
-        Model::Lease => lease::check_within(history, options, limits),
+        Model::Lease => lease::check(history, options, limits),
         Model::LongFork => long_fork::check(history),
         Model::MonotonicIds => monotonic_ids::check(history),
         Model::MonotonicReads => monotonic_reads::check(history),
         Model::SessionGuarantees => session_guarantees::check(history),
-        Model::SetFull => set_full::check_with(history, options),
+        Model::SetFull => set_full::check(history, options),
         Model::StateDigests => {
-            state_digests::check_on(history, &[], &Host::of(history, options.slow_host))
+            state_digests::check(history, &[], &Host::of(history, options.slow_host))
         }
-        Model::Stream => stream::check_with(history, &options.stream()),
+        Model::Stream => stream::check(history, &options.stream()),
         Model::TotalQueue => total_queue::check(history),
         Model::UniqueIds => unique_ids::check(history),
         _ => {
             let detail = "this model is not a property of a history";
-            Report::new(model.name(), Verdict::Unknown, detail)
+            CheckReport::new(model.name(), Verdict::Unknown, detail)
         }
     }
 }
@@ -68,14 +54,14 @@ pub(crate) fn at_end(
 pub(crate) fn so_far(
     history: &History,
     model: Model,
-    options: &CheckOptions,
+    options: &Options,
     limits: &Limits,
-) -> Option<Report> {
+) -> Option<CheckReport> {
     if needs_whole_history(model) {
         return None;
     }
     Some(match model {
-        Model::Delivery => delivery::check_so_far(history, options.delivery),
+        Model::Delivery => delivery::check_so_far(history, options.guarantee()),
         Model::Lease => lease::check_so_far(history, options, limits),
         Model::SetFull => set_full::check_so_far(history, options.linearizable),
         Model::Stream => stream::check_so_far(history, options.stream()),
@@ -93,18 +79,23 @@ pub(crate) fn needs_whole_history(model: Model) -> bool {
 }
 
 /// Time in which the host was slow does not count towards `redelivers_within`.
-fn check_delivery(history: &History, options: &Options) -> Report {
+fn check_delivery(history: &History, options: &Options) -> CheckReport {
     let host = Host::of(history, options.slow_host);
-    let report = delivery::check(history, options.delivery, options.redelivers_within);
+    let report = delivery::check(
+        history,
+        options.guarantee(),
+        options.redelivers_within,
+        options.redelivers_within,
+    );
     Exemption::apply(host.slow_final_reads(history), report, |exemption| {
         let extended = |slow: u64| options.redelivers_within.map(|it| it.saturating_add(slow));
         let stuck_after = extended(host.slow_first_drain(history));
-        delivery::check_with(history, options.delivery, extended(exemption.slow), stuck_after)
+        delivery::check(history, options.guarantee(), extended(exemption.slow), stuck_after)
     })
 }
 
 /// A slow host relaxes the limits.
-fn check_latency(history: &History, options: &Options) -> Report {
+fn check_latency(history: &History, options: &Options) -> CheckReport {
     let report = latency::check(history, &options.latency_max);
     Exemption::apply(Host::of(history, options.slow_host).ever_slow(), report, |exemption| {
         let relaxed = options.latency_max.iter().map(|(f, it)| (f.clone(), exemption.relax(it)));

@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker_base::report::{LoggedCrash, Report, Warning};
-use checker_base::verdict::{FailureReason, FaultReport, Judgement, OutcomeCounts, Verdict};
+use checker_base::report::{CheckReport, LoggedCrash, Warning};
+use checker_base::verdict::{FailureReason, FaultReport, OutcomeCounts, Verdict};
 use checker_run_checks::incidents::Incident;
 use serde::{Deserialize, Serialize};
 
-/// The content of `verdict.json`. Its released form is [`Judgement`].
+/// The result of all checks of a run or a history: the content of `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RunVerdict {
+#[non_exhaustive]
+pub struct Judgement {
     /// All checks merged.
     pub verdict: Verdict,
     /// All checks, in the order of the report.
-    pub checks: Vec<Report>,
+    pub checks: Vec<CheckReport>,
     /// All faults of the history.
     pub faults: Vec<FaultReport>,
     /// The number of operations by kind and outcome.
@@ -32,9 +33,9 @@ pub struct RunVerdict {
     pub allowed_warnings: Vec<Warning>,
 }
 
-impl RunVerdict {
+impl Judgement {
     /// Merges the reports of checks. It has no faults and no operations yet.
-    pub fn of_checks(checks: Vec<Report>) -> Self {
+    pub fn of_checks(checks: Vec<CheckReport>) -> Self {
         let verdicts = checks.iter().map(|check| check.verdict);
         Self {
             verdict: verdicts.fold(Verdict::Valid, Verdict::merge),
@@ -49,7 +50,7 @@ impl RunVerdict {
     }
 
     /// Returns the report of a check.
-    pub fn check(&self, name: &str) -> Option<&Report> {
+    pub fn check(&self, name: &str) -> Option<&CheckReport> {
         self.checks.iter().find(|check| check.name == name)
     }
 
@@ -60,13 +61,13 @@ impl RunVerdict {
     }
 
     /// Lists the reports of the checks that the workload leaves out.
-    pub fn skipped(&self) -> impl Iterator<Item = &Report> {
+    pub fn skipped(&self) -> impl Iterator<Item = &CheckReport> {
         self.checks.iter().flat_map(|check| &check.attachments.skipped)
     }
 
     /// Returns the fingerprints of all violations.
     pub fn fingerprints(&self) -> BTreeSet<String> {
-        self.checks.iter().flat_map(Report::fingerprints).collect()
+        self.checks.iter().flat_map(CheckReport::fingerprints).collect()
     }
 
     /// Returns the crashes that have two of these fingerprints.
@@ -81,20 +82,6 @@ impl RunVerdict {
 
     /// Returns the fingerprint of the first violation, by which reports group failures.
     pub fn first_fingerprint(&self) -> Option<String> {
-        self.checks.iter().flat_map(Report::fingerprints).next()
-    }
-}
-
-impl From<RunVerdict> for Judgement {
-    fn from(RunVerdict { verdict, checks, faults, operations, failures, .. }: RunVerdict) -> Self {
-        let checks = checks.into_iter().map(Into::into).collect();
-        Self { verdict, checks, faults, operations, failures }
-    }
-}
-
-impl From<Judgement> for RunVerdict {
-    fn from(Judgement { verdict, checks, faults, operations, failures }: Judgement) -> Self {
-        let checks = checks.into_iter().map(Into::into).collect();
-        Self { verdict, faults, operations, failures, ..Self::of_checks(checks) }
+        self.checks.iter().flat_map(CheckReport::fingerprints).next()
     }
 }

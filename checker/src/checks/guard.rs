@@ -5,30 +5,30 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use checker_base::history::History;
 use checker_base::models::Model;
-use checker_base::report::Report;
+use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 
 /// Returns the report for a history that lacks operations, which no model can check.
-pub(crate) fn truncated(history: &History, model: Model) -> Option<Report> {
+pub(crate) fn truncated(history: &History, model: Model) -> Option<CheckReport> {
     let reason =
         "the file is truncated, and other clients may have observed the missing operations";
-    history.lacks_operations.then(|| Report::new(model.name(), Verdict::Unknown, reason))
+    history.lacks_operations.then(|| CheckReport::new(model.name(), Verdict::Unknown, reason))
 }
 
 /// Runs a check. If it panics, also on another thread of its pool, returns the report for that.
-pub(crate) fn isolated<T>(name: &str, check: impl FnOnce() -> T) -> Result<T, Box<Report>> {
+pub(crate) fn isolated<T>(name: &str, check: impl FnOnce() -> T) -> Result<T, Box<CheckReport>> {
     // A check changes nothing that another one reads.
     catch_unwind(AssertUnwindSafe(check)).map_err(|panic| {
         let detail = format!(
             "the check `{name}` panicked, which is a bug in it or in its model: {}",
             message(&*panic)
         );
-        Box::new(Report::new(name, Verdict::Unknown, detail))
+        Box::new(CheckReport::new(name, Verdict::Unknown, detail))
     })
 }
 
 /// Removes the operations that stand for initial values from a report. No client invoked them.
-pub(crate) fn without_initial(mut report: Report) -> Report {
+pub(crate) fn without_initial(mut report: CheckReport) -> CheckReport {
     for violation in &mut report.violations {
         violation.operations.retain(|operation| !operation.is_initial());
     }

@@ -1,0 +1,102 @@
+//! The only reader of `run.json`, and the place of the plan in that file.
+
+use std::path::Path;
+
+use checker_base::input::{self, InputLimits};
+use serde::de::{self, DeserializeOwned};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
+use serde_json::{Map, Value};
+
+use super::RunPlan;
+use super::upgrade::upgrade;
+
+/// The newest format of run directories that this version reads, and the one that it writes. A
+/// change that other versions would misunderstand raises it.
+pub const RUN_FORMAT: u32 = 1;
+
+/// The largest `run.json` that is read, in bytes.
+const BYTES_MAX: u64 = 64 << 20;
+
+/// The object that has most fields of the plan.
+const JUDGE: &str = "judge";
+/// The fields of the plan that stand beside it.
+const BESIDE_JUDGE: [&str; 4] = ["nodes", "simulated", "demands", "skipped"];
+
+/// Reads the `run.json` of a run directory, which anybody may have written, as a [`RunPlan`] or as
+/// a type that contains one.
+pub fn read_run_json<T: DeserializeOwned>(directory: &Path) -> Result<T, String> {
+    let mut limits = InputLimits::default();
+    limits.bytes_in_memory = BYTES_MAX;
+    let text = input::read(&directory.join("run.json"), &limits).map_err(|error| {
+        format!(
+            "cannot be read: {error} (a run directory has a run.json; a bare history is given as \
+             a file)"
+        )
+    })?;
+    let mut run: Map<String, Value> = serde_json::from_slice(&text).map_err(invalid)?;
+
+    // The format comes first, because the other fields of a newer run may not parse.
+    if let Some(format) = run.get("format").and_then(Value::as_u64)
+        && format > u64::from(RUN_FORMAT)
+    {
+        return Err(format!(
+            "the run has format {format}, and this version reads up to {RUN_FORMAT}: use a newer \
+             faultline"
+        ));
+    }
+    upgrade(&mut run);
+    serde_json::from_value(run.into()).map_err(invalid)
+}
+
+fn invalid(error: serde_json::Error) -> String {
+    format!("not a valid run description: {error}")
+}
+
+// In both directions, `Self::` is the derived function, which has all fields in one object.
+
+impl Serialize for RunPlan {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let fields = Self::serialize(self, serde_json::value::Serializer);
+        let mut judge = fields.and_then(Map::deserialize).map_err(ser::Error::custom)?;
+        let mut run = Map::new();
+        move_fields(&mut judge, &mut run);
+        run.insert(JUDGE.into(), judge.into());
+        run.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RunPlan {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut run = Map::deserialize(deserializer)?;
+        let judge = run.remove(JUDGE).ok_or_else(|| de::Error::missing_field(JUDGE))?;
+        let mut fields = Map::deserialize(judge).map_err(de::Error::custom)?;
+        move_fields(&mut run, &mut fields);
+        Self::deserialize(fields).map_err(de::Error::custom)
+    }
+}
+
+fn move_fields(from: &mut Map<String, Value>, to: &mut Map<String, Value>) {
+    for name in BESIDE_JUDGE {
+        to.extend(from.remove_entry(name));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn plan_is_written_as_it_was_read() {
+        let run = json!({
+            "nodes": ["n1"],
+            "judge": { "model": "set", "checks": ["set-full"], "keys": ["k"], "expect": { "ok": {} } },
+            "demands": { "rate": 5.0, "progress": "writes" },
+            "skipped": { "checks": ["progress"], "optional_checks": [] },
+        });
+        let plan: RunPlan = serde_json::from_value(run.clone()).unwrap();
+        assert_eq!((plan.model.as_str(), plan.demands.rate), ("set", 5.0));
+        assert_eq!(json!(plan), run);
+    }
+}

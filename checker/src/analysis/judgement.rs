@@ -75,11 +75,6 @@ impl Judgement {
         self.checks.iter().flat_map(|check| &check.logged_crashes)
     }
 
-    /// Returns the fingerprints that earlier releases wrote, by those that replace them.
-    pub fn former_fingerprints(&self) -> BTreeMap<String, String> {
-        self.checks.iter().flat_map(|check| check.attachments.former_fingerprints.clone()).collect()
-    }
-
     /// Returns the fingerprint of the first violation, by which reports group failures.
     pub fn first_fingerprint(&self) -> Option<String> {
         self.checks.iter().flat_map(CheckReport::fingerprints).next()

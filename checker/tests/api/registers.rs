@@ -100,9 +100,6 @@ fn stale_read_has_one_name_also_among_concurrent_writes() {
     ] {
         let text = format!("{writes}{first_read}{last}");
         check_invalid(&text, "stale read", "one of them saw a value that had been replaced");
-        let result = evaluate(&history(&text), &Limits::default());
-        let former = result.checks[0].figures["former_fingerprints"].to_string();
-        assert!(former.contains("impossible result"), "{former}");
     }
 }
 

@@ -45,7 +45,7 @@ impl Argument {
         places
     }
 
-    pub(super) fn fingerprint(&self, history: &History, model: Model) -> Fingerprint {
+    fn fingerprint(&self, history: &History, model: Model) -> Fingerprint {
         let culprit = history.view(self.culprit as usize);
         let object = object_name(culprit, noun(model));
         Fingerprint::of_object(&self.kind, culprit.key().is_some(), &object)

@@ -150,16 +150,9 @@ impl<'a> Checker<'a> {
             blame.complete_list(&mut found);
         }
 
-        // Earlier releases gave some stale reads a general fingerprint, which users may have in
-        // `--allow-known`.
-        let general = found.argument.fingerprint(history, model);
-        let core = object.part(&found.core);
-        let is_renamed =
-            is_register && name_stale_read(&mut found.argument, history, &core, &budget);
-        Refutation {
-            core: found.core,
-            violation: found.argument.violation(history, model),
-            former_fingerprint: is_renamed.then_some(general),
+        if is_register {
+            name_stale_read(&mut found.argument, history, &object.part(&found.core), &budget);
         }
+        Refutation { core: found.core, violation: found.argument.violation(history, model) }
     }
 }

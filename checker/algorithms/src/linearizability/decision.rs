@@ -1,6 +1,6 @@
 //! The decision on one object.
 
-use checker_base::report::{Fingerprint, Violation};
+use checker_base::report::Violation;
 
 /// The decision on one object. `R` shows that it is not linearizable.
 #[derive(Debug)]
@@ -25,6 +25,4 @@ pub(crate) struct Refutation {
     pub(crate) core: Vec<u32>,
     /// The explanation.
     pub(crate) violation: Violation,
-    /// The fingerprint that releases up to 2852b448 gave this violation, if it was another.
-    pub(crate) former_fingerprint: Option<Fingerprint>,
 }

@@ -1,10 +1,8 @@
 //! Merges the decisions on the objects of a history into one report.
 
-use std::collections::BTreeMap;
-
 use checker_base::history::{History, Outcome, ValueId};
 use checker_base::proof::{ObjectProof, Proof};
-use checker_base::report::{CheckReport, Fingerprint, Violation};
+use checker_base::report::{CheckReport, Violation};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 
@@ -15,8 +13,6 @@ use super::{Decision, NAME, Refutation};
 pub(super) struct Summary {
     objects: usize,
     violations: Vec<Violation>,
-    /// The present and the former fingerprint of each violation.
-    fingerprints: Vec<(Fingerprint, Option<Fingerprint>)>,
     /// The reason of each object that is unknown.
     unknown: Vec<String>,
     proofs: Vec<ObjectProof>,
@@ -35,8 +31,7 @@ impl Summary {
                 self.proofs.push(ObjectProof { key, proof: Proof::Order(order) });
             }
             Decision::Invalid(refutation) => {
-                let Refutation { core, violation, former_fingerprint } = *refutation;
-                self.fingerprints.push((violation.fingerprint.clone(), former_fingerprint));
+                let Refutation { core, violation } = *refutation;
                 self.proofs.push(ObjectProof { key, proof: Proof::Core(core) });
                 self.violations.push(violation);
             }
@@ -57,9 +52,7 @@ impl Summary {
                 detail += &format!(", {} unknown", counted(self.unknown.len(), "key"));
             }
             self.violations.sort_by_key(|violation| violation.time);
-            let mut report = CheckReport::invalid(NAME, detail, self.violations);
-            report.attachments.former_fingerprints = former_fingerprints(&self.fingerprints);
-            return (report, self.proofs);
+            return (CheckReport::invalid(NAME, detail, self.violations), self.proofs);
         }
 
         if let Some(first) = self.unknown.first() {
@@ -77,19 +70,4 @@ impl Summary {
 
         (CheckReport::new(NAME, Verdict::Valid, scope), self.proofs)
     }
-}
-
-/// Takes the present and the former fingerprint of each violation, and keeps those pairs that hold
-/// for all violations with that fingerprint. A former name must not accept more than it did.
-fn former_fingerprints(names: &[(Fingerprint, Option<Fingerprint>)]) -> BTreeMap<String, String> {
-    let mut renamed = BTreeMap::new();
-    for (present, former) in names {
-        if let Some(former) = former {
-            renamed.insert(format!("{NAME}: {present}"), format!("{NAME}: {former}"));
-        }
-    }
-    for (present, _) in names.iter().filter(|(_, former)| former.is_none()) {
-        renamed.remove(&format!("{NAME}: {present}"));
-    }
-    renamed
 }

@@ -2,7 +2,7 @@
 //!
 //! A summary says what is wrong, and to which key, node, term and time it happened. The fingerprint
 //! says only the first: `stale read`, or `… lost entry … which it had committed`. Users list
-//! fingerprints in the file of `--allow-known`, so a released one never changes.
+//! fingerprints in the file of `--allow-known`, so they must not change.
 
 use std::fmt;
 
@@ -54,7 +54,7 @@ impl Fingerprint {
     /// Masks what differs between seeds in the values of a phrase: words with a digit, such as
     /// `n1`, text in parentheses, and everything from a time on.
     pub fn new(phrase: &str) -> Self {
-        // Released builds did this to every phrase, also to the message of a user's assertion.
+        // The article depends on the operation, also in the message of a user's assertion.
         let phrase = before_time(phrase).replace(" served an ", " served a ");
         let mut words: Vec<String> = Vec::new();
         for word in without_parentheses(&phrase).split_whitespace() {
@@ -112,23 +112,15 @@ pub fn with_outage_signature(fingerprint: &str, signature: &Signature) -> String
 pub fn without_signature(fingerprint: &str) -> &str {
     match check_of(fingerprint) {
         "node-logs" => before(fingerprint, BEFORE_LOG_SIGNATURE),
-        _ => as_released(fingerprint),
-    }
-}
-
-/// Returns a fingerprint as builds up to d54aa7dd wrote it: an exit had no signature.
-pub fn as_released(fingerprint: &str) -> &str {
-    match check_of(fingerprint) {
         "nodes-alive" => before(fingerprint, BEFORE_EXIT_SIGNATURE),
         _ => without_detail(fingerprint),
     }
 }
 
-/// Returns a fingerprint as 2852b448 wrote it: the signature of a crash had no detail, and an
-/// outage had no signature.
+/// Returns a fingerprint without the detail of its crash, or the signature of its outage.
 pub fn without_detail(fingerprint: &str) -> &str {
     match fingerprint.rsplit_once(BEFORE_DETAIL) {
-        Some((released, _)) if is_crash(fingerprint) || is_outage(fingerprint) => released,
+        Some((kind, _)) if is_crash(fingerprint) || is_outage(fingerprint) => kind,
         _ => fingerprint,
     }
 }
@@ -141,42 +133,20 @@ pub fn status_only(fingerprint: &str) -> Option<&str> {
     Some(before(without_detail(fingerprint), ", "))
 }
 
-/// Whether `name` is this fingerprint, as this release or an earlier one writes it. The name of an
-/// outage may also list only some parts of its signature.
+/// Whether a fingerprint is `name`, continues it at a separator, or is an outage with its parts.
+///
+/// The separators precede the signature, the detail, and the line of standard output. The same
+/// characters within a message separate nothing.
 pub fn is_named_by(fingerprint: &str, name: &str) -> bool {
-    [fingerprint, without_detail(fingerprint), as_released(fingerprint)].contains(&name)
+    [fingerprint, without_detail(fingerprint), without_signature(fingerprint)].contains(&name)
+        || adds_output(fingerprint, name)
         || is_outage_named_by(fingerprint, name)
-        || is_crash_named_by(fingerprint, name)
 }
 
-/// Whether `name` is a crash as 570dc957 wrote it. That had only the last line of a message, and no
-/// line of standard output if standard error came later. Of Redis, it had only the innermost frame.
-pub fn is_crash_named_by(fingerprint: &str, name: &str) -> bool {
-    let last_lines = with_last_lines_only(fingerprint);
-    let Some(rest) = without_count(&last_lines).strip_prefix(without_count(name)) else {
-        return false;
-    };
-    let is_shorter_form = if name.contains(BEFORE_DETAIL) {
-        rest.is_empty() || rest.starts_with(BETWEEN_OUTPUTS)
-    } else {
-        let frames = name.rsplit_once(", in ").map(|(_, frames)| frames);
-        rest.starts_with(BEFORE_CALLER) && frames.is_some_and(|it| !it.contains(BEFORE_CALLER))
-    };
-    is_crash(fingerprint) && is_shorter_form
-}
-
-/// Returns the fingerprint of a crash without the earlier lines of its last message.
-pub fn with_last_lines_only(fingerprint: &str) -> String {
-    match fingerprint.rsplit_once(BETWEEN_LINES) {
-        Some((_, last)) => format!("{}{BEFORE_DETAIL}{last}", without_detail(fingerprint)),
-        None => fingerprint.into(),
-    }
-}
-
-/// Removes the `… (7 more characters)` of a detail that was cut.
-fn without_count(fingerprint: &str) -> &str {
-    let cut = fingerprint.strip_suffix(" more characters)").and_then(|it| it.rsplit_once("… ("));
-    cut.map_or(fingerprint, |(kept, _)| kept)
+/// Whether a crash is `name`, followed by the last line of standard output.
+fn adds_output(fingerprint: &str, name: &str) -> bool {
+    let rest = fingerprint.strip_prefix(name).unwrap_or_default();
+    is_crash(fingerprint) && name.contains(BEFORE_DETAIL) && rest.starts_with(BETWEEN_OUTPUTS)
 }
 
 /// Whether both are the same kind of outage, and the fingerprint has each part of the signature in
@@ -270,11 +240,29 @@ mod tests {
     }
 
     #[test]
-    fn outage_is_named_by_its_released_fingerprint_or_by_parts_of_its_signature() {
-        let released = "progress: no write succeeded";
-        let outage = format!("{released} -- without a leader / no lease / peer is down");
-        let is_named = |rest: &str| is_named_by(&outage, &format!("{released}{rest}"));
-        assert_eq!([as_released(&outage), without_signature(&outage)], [released; 2]);
+    fn crash_is_named_by_exactly_the_beginnings_that_end_at_a_separator() {
+        let exit = "nodes-alive: … terminated unexpectedly";
+        let line = "node-logs: … printed a line that matches `with`";
+        for parts in [
+            &[exit, " with exit code 1", " -- left with no vote", " / shutting down"][..],
+            &[exit, " with exit code 101", " -- panicked ↵ no vote ↵ Set RUST_BACKTRACE"],
+            &[exit, " with SIGSEGV, in read < append < main"],
+            &[line, " and reports KeyError in append"],
+            &["commands: ended with a -- b / c and reports d"],
+        ] {
+            let fingerprint = parts.concat();
+            let beginnings = (0..=fingerprint.len()).filter_map(|end| fingerprint.get(..end));
+            let names = Vec::from_iter(beginnings.filter(|it| is_named_by(&fingerprint, it)));
+            assert_eq!(names, Vec::from_iter((1..=parts.len()).map(|it| parts[..it].concat())));
+        }
+    }
+
+    #[test]
+    fn outage_is_named_by_its_kind_or_by_parts_of_its_signature() {
+        let kind = "progress: no write succeeded";
+        let outage = format!("{kind} -- without a leader / no lease / peer is down");
+        let is_named = |rest: &str| is_named_by(&outage, &format!("{kind}{rest}"));
+        assert_eq!(without_signature(&outage), kind);
         assert!(
             is_named("") && is_named(" -- no lease") && is_named(" -- peer is down / no lease")
         );

@@ -16,8 +16,8 @@ use serde_json::Value;
 
 pub use self::fingerprint::{
     BEFORE_CALLER, BEFORE_DETAIL, BEFORE_LOG_SIGNATURE, BETWEEN_LINES, BETWEEN_OUTPUTS,
-    Fingerprint, as_released, is_crash_named_by, is_named_by, is_outage, is_outage_named_by,
-    status_only, with_last_lines_only, with_outage_signature, without_detail, without_signature,
+    Fingerprint, is_named_by, is_outage, is_outage_named_by, status_only, with_outage_signature,
+    without_detail, without_signature,
 };
 pub use self::groups::{STALE_READ, ViolationGroup};
 pub use self::operation::OperationReport;
@@ -64,9 +64,6 @@ pub struct Attachments {
     pub affected: Option<Vec<String>>,
     /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
     pub skipped: Vec<CheckReport>,
-    /// Of `linearizable`: the fingerprints that releases up to 2852b448 wrote, by those that
-    /// replace them. Users have them in `--allow-known` and in reproducers.
-    pub former_fingerprints: BTreeMap<String, String>,
     /// Of `commands`: the errors that the workload tolerated, each as `3 × Connection refused`.
     pub allowed_errors: Vec<String>,
     /// Of `faults-effective`, if it is unknown: the first hook that failed, or its command.

@@ -20,7 +20,6 @@ const GROUPS: &str = "groups";
 const AFFECTED: &str = "affected";
 const SKIPPED: &str = "reports";
 const LOGGED_CRASHES: &str = "logged_crashes";
-const FORMER_FINGERPRINTS: &str = "former_fingerprints";
 const ALLOWED_ERRORS: &str = "allowed_errors";
 const FAILED_HOOK: &str = "failed_hook";
 const UNKNOWN_OUTCOMES: &str = "unknown_outcomes";
@@ -64,7 +63,6 @@ impl From<CheckReport> for Json {
         let Attachments {
             affected,
             skipped,
-            former_fingerprints,
             allowed_errors,
             failed_hook,
             unknown_outcomes,
@@ -86,7 +84,6 @@ impl From<CheckReport> for Json {
             (AFFECTED, affected.is_some(), json!(affected)),
             (SKIPPED, !skipped.is_empty(), json!(skipped)),
             (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
-            (FORMER_FINGERPRINTS, !former_fingerprints.is_empty(), json!(former_fingerprints)),
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
             (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
             (UNKNOWN_OUTCOMES, !unknown_outcomes.is_empty(), json!(unknown_outcomes)),
@@ -135,7 +132,6 @@ impl From<Json> for CheckReport {
             attachments: Attachments {
                 affected: take(&mut figures, AFFECTED),
                 skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
-                former_fingerprints: take(&mut figures, FORMER_FINGERPRINTS).unwrap_or_default(),
                 allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
                 failed_hook: take(&mut figures, FAILED_HOOK),
                 unknown_outcomes: take(&mut figures, UNKNOWN_OUTCOMES).unwrap_or_default(),

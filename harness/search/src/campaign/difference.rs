@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use checker::report::is_named_by;
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
+use super::known::stands_for;
 use super::record::{Record, RunOutcome};
 use super::results::Results;
 
@@ -68,14 +68,8 @@ impl Difference {
             .iter()
             .filter_map(|(input, after)| Some((*old_runs.get(input)?, *after)))
             .collect();
-        let before = violations(base, &BTreeMap::new());
-        let after = violations(new, &before);
-        let missing_in = |all: &BTreeMap<String, usize>, other: &BTreeMap<String, usize>| {
-            // An older Faultline wrote the exit of a node with less of its signature.
-            let is_same = |a: &str, b: &str| is_named_by(a, b) || is_named_by(b, a);
-            let only = all.iter().filter(|(one, _)| !other.keys().any(|it| is_same(one, it)));
-            only.map(|(violation, runs)| (violation.clone(), *runs)).collect()
-        };
+        let before = violations(base);
+        let after = violations(new);
         Self {
             pairs: pairs.len(),
             new: missing_in(&after, &before),
@@ -110,17 +104,23 @@ fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
     .collect()
 }
 
-/// Counts the runs of each violation. One that was renamed keeps the name that it had `before`.
-fn violations(results: &Results, before: &BTreeMap<String, usize>) -> BTreeMap<String, usize> {
+/// Counts the runs of each violation.
+fn violations(results: &Results) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
-    for record in results.runs() {
-        for violation in &record.violations {
-            let former = record.former_fingerprints.get(violation);
-            let name = former.filter(|it| before.contains_key(*it)).unwrap_or(violation);
-            *counts.entry(name.clone()).or_default() += 1;
-        }
+    for violation in results.runs().into_iter().flat_map(|record| &record.violations) {
+        *counts.entry(violation.clone()).or_default() += 1;
     }
     counts
+}
+
+/// Returns the violations that `others` lacks, even with more or less of their signature.
+fn missing_in(
+    all: &BTreeMap<String, usize>,
+    others: &BTreeMap<String, usize>,
+) -> BTreeMap<String, usize> {
+    let mut missing = all.clone();
+    missing.retain(|one, _| !others.keys().any(|it| stands_for(one, it) || stands_for(it, one)));
+    missing
 }
 
 /// Computes the change of each metric over all pairs of an old and a new run.
@@ -187,18 +187,6 @@ mod tests {
     }
 
     #[test]
-    fn violation_is_not_new_because_it_was_renamed() {
-        let [stale, impossible] = ["linearizable: stale read", "linearizable: impossible result"];
-        let base = results([record(1, RunOutcome::Violation, &[impossible])]);
-        let new_ones = |run| Difference::between(&base, &results([run]), 0.25).new.len();
-
-        let mut run = record(1, RunOutcome::Violation, &[stale]);
-        assert_eq!(new_ones(run.clone()), 1);
-        run.former_fingerprints.insert(stale.into(), impossible.into());
-        assert_eq!(new_ones(run), 0);
-    }
-
-    #[test]
     fn interval_of_the_median_is_that_of_the_tables() {
         let values = |count: u32| (1..=count).map(f64::from).collect::<Vec<_>>();
         assert_eq!(median_interval(&values(5)), None, "1/16 is more than 5 %");
@@ -237,5 +225,6 @@ mod tests {
         let new =
             |old: &str, new: &str| Difference::between(&with(old), &with(new), 0.25).new.len();
         assert_eq!([new(exit, &segv), new(&abort, &segv)], [0, 1]);
+        assert_eq!(new("node-logs: `BUG`", "node-logs: `BUG` and reports KeyError"), 1);
     }
 }

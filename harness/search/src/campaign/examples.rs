@@ -29,7 +29,6 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         took_ms: 3_000,
         violations: violations.iter().map(ToString::to_string).collect(),
         explanations: Default::default(),
-        former_fingerprints: Default::default(),
         logged_crashes: BTreeSet::new(),
         skipped_violations: BTreeSet::new(),
         reason,

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::properties::node_logs;
 use checker::report::{
-    Warning, WarningKind, is_crash_named_by, is_outage, is_outage_named_by, status_only,
-    with_last_lines_only, without_detail, without_signature,
+    Warning, WarningKind, check_of, is_named_by, is_outage, status_only, without_detail,
+    without_signature,
 };
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
@@ -58,15 +59,13 @@ impl Known {
     /// fixed.
     pub fn unmatched(&self, results: &Results) -> Vec<String> {
         let runs = results.runs().into_iter();
-        let seen = runs.flat_map(|it| it.violations.iter().chain(it.former_fingerprints.values()));
+        let seen = runs.flat_map(|it| &it.violations);
         self.not_among(&seen.map(String::as_str).collect())
     }
 
     /// Returns a warning for each line that is none of these fingerprints.
     pub fn not_among(&self, seen: &BTreeSet<&str>) -> Vec<String> {
-        let matched: BTreeSet<_> = seen.iter().flat_map(|it| spellings(it)).collect();
-        let is_matched =
-            |line: &str| matched.contains(line) || seen.iter().any(|it| accepts_by_part(line, it));
+        let is_matched = |line: &str| seen.iter().any(|violation| accepts(line, violation));
         let lines = self.lines.iter().filter(|(line, _)| !is_matched(line));
         let seen: Vec<_> = seen.iter().copied().collect();
         let warning = |(line, at): (&String, &usize)| {
@@ -80,22 +79,20 @@ impl Known {
         self.lines.is_empty()
     }
 
-    /// Whether some line accepts this fingerprint, exactly or in a broader form.
-    pub(crate) fn contains(&self, fingerprint: &str) -> bool {
-        spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
-            || self.lines.keys().any(|line| accepts_by_part(line, fingerprint))
+    /// Whether some line accepts a fingerprint, which may be followed by the faults that it needs.
+    pub(crate) fn contains(&self, violation: &str) -> bool {
+        self.lines.keys().any(|line| accepts(line, violation))
     }
 
-    /// Whether a line has this fingerprint with its signature, and does not accept every crash.
+    /// Whether a line accepts this fingerprint by its signature, and does not accept every crash.
     pub(crate) fn names(&self, fingerprint: &str) -> bool {
-        self.lines.contains_key(fingerprint)
-            || self.lines.contains_key(without_detail(fingerprint))
-            || self.lines.keys().any(|line| is_crash_named_by(fingerprint, line))
+        let signed = without_detail(fingerprint);
+        self.lines.keys().any(|line| line.starts_with(signed) && accepts(line, fingerprint))
     }
 
     /// Warns if the line for a crash would accept other crashes too, which its author may not know.
     pub fn broad_line(&self, fingerprint: &str) -> Option<Warning> {
-        // Such a line was the only way to accept an outage, so it must pass `--deny-warnings`.
+        // An outage may have no signature that recurs, so its line must pass `--deny-warnings`.
         if is_outage(fingerprint) {
             return None;
         }
@@ -107,8 +104,7 @@ impl Known {
         } else {
             return None;
         };
-        let is_broad = |line: &str| line == broad || has_only_last_lines(line, fingerprint);
-        let (_, number) = self.lines.iter().find(|(line, _)| is_broad(without_needs(line)))?;
+        let (_, number) = self.lines.iter().find(|(line, _)| split_needs(line).0 == broad)?;
         if self.deliberately_broad.contains(number) {
             return None;
         }
@@ -119,17 +115,13 @@ impl Known {
 
     /// Whether a line has the fingerprint, alone or with the faults that it needs.
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
-        let spellings = spellings(fingerprint).map(|it| it.trim_end_matches(QUOTES));
-        let mut lines = self.lines.keys().map(|line| without_needs(line));
-        lines.any(|line| spellings.contains(&line) || is_named_by_part(fingerprint, line))
+        self.lines.keys().any(|line| accepts(split_needs(line).0, fingerprint))
     }
 
     /// Whether a violation of a run is known. One fingerprint of a crash may accept both.
     pub(crate) fn accepts(&self, record: &Record, violation: &str) -> bool {
         let mut aliases = record.logged_crashes.iter().filter_map(|it| it.alias_of(violation));
-        let former = record.former_fingerprints.get(violation);
-        let was_accepted = former.is_some_and(|former| self.contains(former));
-        self.contains(violation) || was_accepted || aliases.any(|alias| self.names(alias))
+        self.contains(violation) || aliases.any(|alias| self.names(alias))
     }
 
     /// Moves the known violations of a run to the end, so that a new one is named as its cause.
@@ -146,32 +138,28 @@ impl Known {
     }
 }
 
-/// Returns the lines that accept a violation. One without a signature accepts every crash.
-fn spellings(fingerprint: &str) -> [&str; 3] {
-    let any_crash = without_signature(fingerprint).trim_end_matches(QUOTES);
-    [fingerprint, without_detail(fingerprint), any_crash]
+/// Whether a failure of one result may be the `fingerprint` of another, with less of its signature.
+/// A log line without a signature is no crash, so it is another failure than one that has it.
+pub(crate) fn stands_for(name: &str, fingerprint: &str) -> bool {
+    name == fingerprint || check_of(name) != node_logs::NAME && is_named_by(fingerprint, name)
 }
 
-/// Whether a line has a part of a signature that suffices, and the same faults if any.
-fn accepts_by_part(line: &str, fingerprint: &str) -> bool {
-    let needs = |text: &str| text.split_once(BEFORE_NEEDS).map(|(_, needs)| needs.to_string());
-    is_named_by_part(without_needs(fingerprint), without_needs(line))
-        && needs(line) == needs(fingerprint)
+/// Whether a line names a violation, and has the same faults if it has any.
+fn accepts(line: &str, violation: &str) -> bool {
+    let (name, required) = split_needs(line);
+    let (fingerprint, needs) = split_needs(violation);
+    // A line has lost its last quote, such as the one that closes the pattern of `node-logs`.
+    let is_named = is_named_by(fingerprint, name)
+        || without_signature(fingerprint).trim_end_matches(QUOTES) == name;
+    is_named && (required.is_none() || required == needs)
 }
 
-/// Whether a line has only the end of a crash's message, which a panic hook prints for every crash.
-fn has_only_last_lines(line: &str, fingerprint: &str) -> bool {
-    with_last_lines_only(fingerprint) != fingerprint && is_crash_named_by(fingerprint, line)
-}
-
-fn is_named_by_part(fingerprint: &str, name: &str) -> bool {
-    is_outage_named_by(fingerprint, name) || is_crash_named_by(fingerprint, name)
-}
-
-/// Removes the faults that a finding of a search needs from its line.
-fn without_needs(line: &str) -> &str {
-    line.split_once(BEFORE_NEEDS)
-        .map_or(line, |(fingerprint, _)| fingerprint.trim_end_matches(QUOTES))
+/// Separates a fingerprint from the faults that a finding of a search needs.
+fn split_needs(line: &str) -> (&str, Option<&str>) {
+    match line.split_once(BEFORE_NEEDS) {
+        Some((fingerprint, needs)) => (fingerprint.trim_end_matches(QUOTES), Some(needs)),
+        None => (line, None),
+    }
 }
 
 /// Returns the fingerprint on a line, without comment, bullet and quotes.
@@ -209,18 +197,6 @@ mod tests {
     }
 
     #[test]
-    fn released_line_accepts_only_the_stale_reads_that_had_its_name() {
-        let [stale, impossible] = ["linearizable: stale read", "linearizable: impossible result"];
-        let plain = record(1, RunOutcome::Violation, &[stale]);
-        let mut renamed = plain.clone();
-        renamed.former_fingerprints.insert(stale.into(), impossible.into());
-
-        assert!(list(stale).covers(&plain) && list(stale).covers(&renamed));
-        assert!(list(impossible).covers(&renamed) && !list(impossible).covers(&plain));
-        assert_eq!(list(impossible).unmatched(&results([renamed])), [""; 0]);
-    }
-
-    #[test]
     fn log_pattern_covers_all_its_crashes_and_a_crash_only_itself() {
         let pattern = "node-logs: … printed a line that matches `^Traceback`";
         let [one, other] = ["KeyError", "OSError"].map(|it| format!("{pattern} and reports {it}"));
@@ -229,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn either_exact_line_of_a_crash_accepts_it_and_released_lines_keep_their_meaning() {
+    fn either_exact_line_of_a_crash_accepts_it_and_a_line_without_a_signature_only_its_check() {
         let any_exit = "nodes-alive: … terminated unexpectedly";
         let pattern = "node-logs: `Assert`";
         let exit = format!("{any_exit} with SIGABRT, assertion a in f");
@@ -250,17 +226,17 @@ mod tests {
     }
 
     #[test]
-    fn outage_is_accepted_by_its_released_line_or_by_parts_of_its_signature() {
-        let released = "progress: no write succeeded";
-        let lease = format!("{released} -- without a leader / no lease / peer is down");
-        let peers = format!("{released} -- without a leader / no peers / peer is down");
-        assert!(list(released).contains(&lease) && list(released).broad_line(&lease).is_none());
+    fn outage_is_accepted_by_its_kind_or_by_parts_of_its_signature() {
+        let kind = "progress: no write succeeded";
+        let lease = format!("{kind} -- without a leader / no lease / peer is down");
+        let peers = format!("{kind} -- without a leader / no peers / peer is down");
+        assert!(list(kind).contains(&lease) && list(kind).broad_line(&lease).is_none());
         assert!(list(&lease).contains(&lease) && !list(&lease).contains(&peers));
 
-        let part = list(&format!("{released} -- no lease"));
+        let part = list(&format!("{kind} -- no lease"));
         assert!(part.contains(&lease) && !part.contains(&peers));
         assert_eq!(part.not_among(&[lease.as_str()].into()), [""; 0]);
-        let after_kill = list(&format!("{released} -- no lease; needs: kill"));
+        let after_kill = list(&format!("{kind} -- no lease; needs: kill"));
         assert!(after_kill.mentions(&lease) && !after_kill.contains(&lease));
         assert!(after_kill.contains(&format!("{lease}; needs: kill")));
     }
@@ -291,31 +267,30 @@ mod tests {
     }
 
     #[test]
-    fn line_of_570dc957_accepts_the_crashes_that_it_did() {
+    fn line_accepts_only_a_crash_that_continues_it_at_a_separator() {
         let crash = |rest: &str| format!("nodes-alive: … terminated unexpectedly with {rest}");
         let hook = crash("exit code 101 -- panicked ↵ no vote ↵ Set RUST_BACKTRACE");
         let both = crash("exit code 1 -- no vote / shutting down");
         let frames = crash("SIGSEGV, in debugCommand < call < processCommand");
-        for (line, fingerprint, is_accepted, is_broad) in [
-            (&hook, &hook, true, false),
-            (&crash("exit code 101 -- Set RUST_BACKTRACE"), &hook, true, true),
-            (&crash("exit code 101 -- panicked ↵ a gap ↵ Set RUST_BACKTRACE"), &hook, false, false),
-            (&crash("exit code 1 -- no vote"), &both, true, false),
-            (&crash("exit code 1 -- no"), &both, false, false),
-            (&crash("exit code 1 -- shutting down"), &both, false, false),
-            (&crash("SIGSEGV, in debugCommand"), &frames, true, false),
-            (&crash("SIGABRT, KeyError in a"), &crash("SIGABRT, KeyError in a < b"), false, false),
-            (&crash("SIGSEGV, in debugCommand < call"), &frames, false, false),
+        for (line, fingerprint, is_accepted) in [
+            (&hook, &hook, true),
+            (&crash("exit code 101 -- Set RUST_BACKTRACE"), &hook, false),
+            (&crash("exit code 101 -- panicked"), &hook, false),
+            (&crash("exit code 1 -- no vote"), &both, true),
+            (&crash("exit code 1 -- no"), &both, false),
+            (&crash("exit code 1 -- shutting down"), &both, false),
+            (&crash("SIGSEGV, in debugCommand"), &frames, false),
         ] {
             let known = list(line);
             assert_eq!(known.contains(fingerprint), is_accepted, "{line}");
             assert_eq!(known.mentions(fingerprint), is_accepted, "{line}");
-            assert_eq!(known.broad_line(fingerprint).is_some(), is_broad, "{line}");
+            assert_eq!(known.names(fingerprint), is_accepted, "{line}");
+            assert_eq!(known.broad_line(fingerprint), None, "{line}");
         }
     }
 
     #[test]
-    fn line_without_the_detail_of_a_crash_accepts_what_it_did_with_a_warning() {
+    fn line_without_the_detail_of_a_crash_accepts_it_with_a_warning() {
         let status = "nodes-alive: … terminated unexpectedly with exit code 1";
         let no_vote = format!("{status} -- no vote, no leader");
         let no_entry = format!("{status} -- no entry");

@@ -32,6 +32,7 @@ pub use file::{CampaignFile, seeds};
 pub use gap::Gap;
 pub use inventory::Inventory;
 pub use known::Known;
+pub(crate) use known::stands_for;
 pub use origin::Origin;
 pub use plan::{CampaignPlan, Case};
 pub use planner::Campaign;

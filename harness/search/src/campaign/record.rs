@@ -47,9 +47,6 @@ pub struct Record {
     /// The crashes that have two fingerprints: that of the exit, and that of a log line.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) logged_crashes: BTreeSet<LoggedCrash>,
-    /// The fingerprints that earlier releases wrote for some violations, by the current one.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) former_fingerprints: BTreeMap<String, String>,
     /// The violated checks that the workload leaves out.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) skipped_violations: BTreeSet<String>,
@@ -103,9 +100,6 @@ impl Record {
         let logged_crashes = run_verdict.into_iter().flat_map(Judgement::logged_crashes);
         Self {
             logged_crashes: logged_crashes.cloned().collect(),
-            former_fingerprints: run_verdict
-                .map(Judgement::former_fingerprints)
-                .unwrap_or_default(),
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,

@@ -158,7 +158,7 @@ fn name_of(warning: &Warning) -> String {
     format!("warning: {}", warning.kind.name())
 }
 
-/// Gives a failure of an earlier release its present name, if only one failure of the night fits.
+/// Gives a failure its more exact name, if only one failure of the night fits.
 fn rename<'a>(tracks: &mut BTreeMap<&'a str, Track<'a>>, night: &'a Night) {
     for name in Vec::from_iter(tracks.keys().copied()) {
         if let [present] = night.failures_named(name)[..]

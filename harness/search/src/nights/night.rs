@@ -5,12 +5,11 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::report::is_named_by;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use serde::{Deserialize, Serialize};
 
 use super::{Column, Rules, name_of};
-use crate::campaign::{Case, Origin, Record, Results, RunOutcome};
+use crate::campaign::{Case, Origin, Record, Results, RunOutcome, stands_for};
 use crate::runner::Build;
 use crate::search::{self, is_search};
 
@@ -56,7 +55,7 @@ pub(super) struct Occurrences {
     pub(super) runs: RunSet,
     pub(super) by_workload: BTreeMap<Workload, RunSet>,
     pub(super) is_accepted: bool,
-    /// What an earlier release may have listed for it: the log line of a crash, or a former name.
+    /// The log lines of a crash, under which another night may list it.
     pub(super) aliases: BTreeSet<String>,
     /// The command that repeats one of them, and its directory within that of the night.
     pub(super) command: String,
@@ -111,7 +110,6 @@ impl Night {
                 seen.add_record(record, directory);
                 let logged = record.logged_crashes.iter().filter(|it| it.exit == fingerprint);
                 seen.aliases.extend(logged.map(|crash| crash.line.clone()));
-                seen.aliases.extend(record.former_fingerprints.get(fingerprint).cloned());
                 seen.is_accepted = were_accepted && rules.known.accepts(record, fingerprint);
             }
 
@@ -144,19 +142,19 @@ impl Night {
         Ok(Self::of_findings(directory, read().with_context(|| file.display().to_string())?))
     }
 
-    /// Returns the runs that had a failure. The name from an earlier release may fit several.
+    /// Returns the runs that had a failure. A name without a signature may fit several.
     pub(super) fn occurrences(&self, name: &str) -> Vec<&Occurrences> {
         self.failures_named(name).into_iter().map(|it| &self.failures[it]).collect()
     }
 
-    /// Returns the fingerprints of the failures that this or an earlier release gives a name.
+    /// Returns the fingerprints of the failures that a name stands for.
     pub(super) fn failures_named(&self, name: &str) -> Vec<&str> {
         if let Some((exact, _)) = self.failures.get_key_value(name) {
             return vec![exact];
         }
         let failures = self.failures.iter();
         let named =
-            failures.filter(|(own, runs)| is_named_by(own, name) || runs.aliases.contains(name));
+            failures.filter(|(own, runs)| stands_for(name, own) || runs.aliases.contains(name));
         named.map(|(own, _)| own.as_str()).collect()
     }
 

@@ -1,6 +1,6 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use checker::report::as_released;
+use checker::report::without_signature;
 
 use super::night::{Occurrences, RunSet, Runs, Workload};
 use super::*;
@@ -77,11 +77,11 @@ fn failure_has_its_builds_and_its_latest_run() {
 }
 
 #[test]
-fn crash_of_an_earlier_release_gets_its_signature_if_only_one_fits() {
-    let mut released = night("a", "w", 4, 0);
-    let occurrences = released.failures.remove(CRASH).unwrap();
-    released.failures.insert(as_released(CRASH).into(), occurrences);
-    let mut nights = [released, night("b", "w", 4, 99)];
+fn crash_without_a_signature_gets_one_if_only_one_fits() {
+    let mut unsigned = night("a", "w", 4, 0);
+    let occurrences = unsigned.failures.remove(CRASH).unwrap();
+    unsigned.failures.insert(without_signature(CRASH).into(), occurrences);
+    let mut nights = [unsigned, night("b", "w", 4, 99)];
     let found = failures(&nights);
     let found = Vec::from_iter(found.iter().map(|it| (&*it.fingerprint, it.status, it.all_runs)));
     assert_eq!(found, [(CRASH, Status::Known, 8)]);

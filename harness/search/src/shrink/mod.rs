@@ -36,7 +36,6 @@ pub use journal::Journal;
 pub use measuring::Found;
 pub use rate::Rate;
 pub use recorded::as_rules;
-pub(crate) use reproduction::{FORMER_STALE_READ, STALE_READ};
 pub use reproduction::{Reproduction, is_same, unchecked_outage};
 pub use shortcuts::Timeline;
 pub use shrinker::Shrinker;

@@ -18,10 +18,6 @@ const STUCK_REPLICA: &str = "stuck replica";
 /// Follows the status of a crash whose message is not known.
 const ANY_MESSAGE: &str = ", any message";
 
-pub(crate) const STALE_READ: &str = "linearizable: stale read";
-/// What releases up to 2852b448 called a stale read among concurrent writes.
-pub(crate) const FORMER_STALE_READ: &str = "linearizable: impossible result";
-
 /// What a run found that was meant to reproduce a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "violation", content = "fingerprint", rename_all = "snake_case")]
@@ -95,8 +91,8 @@ fn deadline_checks(verdict: &Judgement) -> impl Iterator<Item = &CheckReport> {
     [progress::NAME, recovery::NAME].into_iter().filter_map(|name| verdict.check(name))
 }
 
-/// Adapts what to reproduce to the `stored` verdict. Releases up to d54aa7dd recorded the status of
-/// a crash, but not its message, so any message fits.
+/// Adapts what to reproduce to the `stored` verdict. If that has a crash without a signature, the
+/// run has only its status, so any message fits.
 pub(super) fn as_recorded(fingerprint: &str, stored: &Judgement) -> String {
     let had_no_signature = stored.fingerprints().contains(without_signature(fingerprint));
     match status_only(fingerprint) {
@@ -112,12 +108,7 @@ pub fn is_same(wanted: &str, found: &str) -> bool {
     let is_same_crash = is_named_by(found, wanted) || has_wanted_status;
     // A run with fewer faults may show fewer of the lines that an outage had.
     let is_same_outage = is_outage_named_by(wanted, found);
-    let is_renamed = wanted == FORMER_STALE_READ && found == STALE_READ;
     let is_of_wanted_kind =
         found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "));
-    is_same_crash
-        || is_same_outage
-        || without_signature(found) == wanted
-        || is_renamed
-        || is_of_wanted_kind
+    is_same_crash || is_same_outage || is_of_wanted_kind
 }

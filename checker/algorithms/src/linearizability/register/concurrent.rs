@@ -13,31 +13,29 @@ use super::super::budget::Budget;
 use super::calls::{self, Call, INITIAL, Register, Step, UNOBSERVED};
 use super::search::{SearchResult, search};
 
-/// Calls an impossible result a stale read if earlier reads explain its `core`. Returns whether it
-/// did.
+/// Calls an impossible result a stale read if earlier reads explain its `core`.
 pub(in super::super) fn name_stale_read(
     argument: &mut Argument,
     history: &History,
     core: &Object<'_>,
     budget: &Budget,
-) -> bool {
+) {
     if argument.kind != IMPOSSIBLE {
-        return false;
+        return;
     }
     let mut register = Register::prepare(history, &calls::functions(history), core);
     if !has_source_for_each_read(&register) {
-        return false;
+        return;
     }
     register.calls = with_early_reads(&register.calls);
     if !matches!(search(&register, budget, false), Ok(SearchResult::Linearizable(_))) {
-        return false;
+        return;
     }
     argument.kind = STALE_READ.into();
     argument.steps.push(
         "These operations have an order only if one of them saw a value that had been replaced."
             .into(),
     );
-    true
 }
 
 /// Whether the register can have held each observed value before it was observed. Two cas that each

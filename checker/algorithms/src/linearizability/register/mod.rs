@@ -109,8 +109,6 @@ impl<'a> RegisterChecker<'a> {
             && let Some(first) = self.first_stale_read(&object, stale, NEVER, budget)
         {
             report.violations.push(first.argument.violation(self.history, Model::CasRegister));
-            // This one always had the name of a stale read.
-            report.attachments.former_fingerprints.clear();
         }
 
         let mut groups = ViolationGroup::by_fingerprint(&report.violations);

@@ -41,21 +41,17 @@ pub(crate) fn sightings(
             }
             let alias =
                 run_verdict.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
-            let former = check.attachments.former_fingerprints.get(&sighting.fingerprint);
-            sighting.alias = alias.map(String::from).or_else(|| former.cloned());
+            sighting.alias = alias.map(String::from);
             let key = (place, sighting.fingerprint.clone(), sighting.needs.clone());
             found.entry(key).or_insert(sighting);
         }
     }
 
     // Stale reads of a register may hide a loss of data, which gets a sighting of its own.
-    let stale_read = found.values().find(|it| it.fingerprint == STALE_READ);
-    let may_have_lost = job.workload["workload"]["kind"] == "register" && stale_read.is_some();
+    let has_stale_read = found.values().any(|it| it.fingerprint == STALE_READ);
+    let may_have_lost = job.workload["workload"]["kind"] == "register" && has_stale_read;
     let loss = if may_have_lost { first_loss(history, &run_verdict.faults) } else { None };
-    let loss = loss.map(|it| Sighting {
-        alias: stale_read.and_then(|stale_read| stale_read.alias.clone()),
-        ..attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans)
-    });
+    let loss = loss.map(|it| attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans));
     loss.into_iter().chain(found.into_values()).collect()
 }
 

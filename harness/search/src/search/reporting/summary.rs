@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::report::{Warning, with_outage_signature, without_detail};
+use checker::report::{Warning, with_outage_signature};
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 use serde::Serialize;
@@ -15,13 +15,12 @@ use crate::campaign::{Assertions, Known, Origin};
 use crate::runner::exit_code_number;
 use crate::search::scenarios::scenario::Family;
 use crate::search::state::archive::Archive;
-use crate::search::state::data_loss::is_stale_read;
 use crate::search::state::findings::{Group, with_needs};
 use crate::search::state::record::{FORMAT, Purpose};
 use crate::search::state::stalls::Certainty;
 use crate::search::state::{State, Tally};
 use crate::search::subject::setup::{FAULTS, file_text, merge};
-use crate::shrink::{FORMER_STALE_READ, Rate};
+use crate::shrink::Rate;
 
 /// The most scenarios that are listed as not reached.
 const MISSED_MAX: usize = 10;
@@ -230,20 +229,15 @@ impl Summary {
         groups
     }
 
-    /// Returns every line of `--allow-known` that would accept one of the findings.
+    /// Returns all fingerprints of the findings, each with the faults that it needs.
     pub fn known_lines(&self) -> BTreeSet<String> {
-        let lines = |finding: &Finding| {
-            let mut all = vec![finding.fingerprint.as_str(), finding.symptom.as_str()];
-            all.extend(finding.also.iter().map(String::as_str));
-            all.push(without_detail(&finding.fingerprint));
-            if finding.known && is_stale_read(&finding.fingerprint) {
-                all.push(FORMER_STALE_READ);
+        let mut lines = BTreeSet::new();
+        for finding in &self.findings {
+            for it in [&finding.fingerprint, &finding.symptom].into_iter().chain(&finding.also) {
+                lines.extend([it.clone(), with_needs(it, &finding.needs)]);
             }
-            Vec::from_iter(
-                all.iter().flat_map(|it| [it.to_string(), with_needs(it, &finding.needs)]),
-            )
-        };
-        self.findings.iter().flat_map(lines).collect()
+        }
+        lines
     }
 }
 

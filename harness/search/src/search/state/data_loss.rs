@@ -10,19 +10,13 @@ use std::ops::Range;
 use checker::history::{History, Outcome, View};
 use checker::verdict::FaultReport;
 
-pub(crate) use crate::shrink::STALE_READ;
-
+pub(crate) const STALE_READ: &str = "linearizable: stale read";
 /// What a search groups such a loss by. No fingerprint of the checker has parentheses.
 pub(crate) const DATA_LOSS: &str = "linearizable: stale read (data loss)";
 
 /// Returns the fingerprint that runs and `--allow-known` have for that of a search.
 pub(crate) fn of_checker(fingerprint: &str) -> &str {
     if fingerprint == DATA_LOSS { STALE_READ } else { fingerprint }
-}
-
-/// Whether a fingerprint is that of stale reads, or of the loss of data behind them.
-pub(crate) fn is_stale_read(fingerprint: &str) -> bool {
-    of_checker(fingerprint) == STALE_READ
 }
 
 /// An acknowledged write that a node has lost.

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use checker::report::{Signature, with_outage_signature, without_detail, without_signature};
+use checker::report::{Signature, with_outage_signature};
 use serde_json::Value;
 
-use super::data_loss::{is_stale_read, of_checker};
+use super::data_loss::of_checker;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
 use super::stalls::{Certainty, Observation, Stall};
@@ -210,10 +210,6 @@ impl Findings {
         };
 
         seen.count += count;
-        // The former name of some stale reads must not accept the others.
-        if is_stale_read(&seen.fingerprint) && sighting.alias.is_none() {
-            seen.alias = None;
-        }
         // That an earlier outage ended says nothing about this one.
         let is_open = seen.observation.certainty == Certainty::Suspected
             && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive);
@@ -280,14 +276,6 @@ impl Findings {
             }
         }
         groups.sort_by(|a, b| a.first.total_cmp(&b.first));
-
-        // Any group of stale reads may have absorbed one that never had the former name.
-        let is_plain = |seen: &Seen| is_stale_read(&seen.fingerprint) && seen.alias.is_none();
-        if self.seen.iter().any(is_plain) {
-            for group in groups.iter_mut().filter(|it| is_stale_read(&it.fingerprint)) {
-                group.alias = None;
-            }
-        }
         groups
     }
 
@@ -482,37 +470,23 @@ impl Group {
 
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(crate) fn is_known(&self, known: &Known) -> bool {
-        let fingerprint = &self.printed_fingerprint();
-        let mut spellings = vec![
-            self.fingerprint.as_str(),
-            fingerprint,
-            without_detail(fingerprint),
-            without_signature(fingerprint),
-        ];
-        spellings.extend(self.former_fingerprint());
-
-        let is_listed = spellings.iter().any(|it| known.contains(it))
-            || self.alias.as_deref().is_some_and(|alias| known.names(alias));
-        if is_listed {
-            return true;
+        // A line for a loss of data accepts that, and so does one for all stale reads.
+        let mut names = vec![self.fingerprint.clone(), self.printed_fingerprint()];
+        if self.is_shrunk {
+            names = names.iter().map(|name| with_needs(name, &self.needs)).collect();
         }
-        self.is_shrunk && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
+        names.iter().any(|name| known.contains(name))
+            || self.alias.as_deref().is_some_and(|alias| known.names(alias))
     }
 
     /// Whether a line has its fingerprint, alone or with the faults that it needs.
     pub(crate) fn is_mentioned(&self, known: &Known) -> bool {
         known.mentions(&self.printed_fingerprint())
-            || self.former_fingerprint().is_some_and(|former| known.mentions(former))
     }
 
     /// Whether a line with `needs:` may yet accept it, once its faults have been minimized.
     pub(crate) fn may_become_known(&self, known: &Known) -> bool {
         !self.is_shrunk && !self.is_known(known) && self.is_mentioned(known)
-    }
-
-    /// Returns what releases up to 2852b448 called these stale reads, if that was something else.
-    fn former_fingerprint(&self) -> Option<&str> {
-        if is_stale_read(&self.fingerprint) { self.alias.as_deref() } else { None }
     }
 
     /// Whether a violation with this fingerprint and these faults belongs to this group.

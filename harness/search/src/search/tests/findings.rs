@@ -83,22 +83,6 @@ fn easy_data_loss_does_not_hide_a_hard_one() {
 }
 
 #[test]
-fn released_line_accepts_renamed_stale_reads_until_a_plain_one_joins_them() {
-    let mut state = State::default();
-    let mut renamed = record(EXPLORE, &workload(&[&["pause"]]), &[STALE_READ]);
-    renamed.violations[0].alias = Some(IMPOSSIBLE.into());
-    state.add(&Line::Run(Box::new(renamed)));
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, IMPOSSIBLE).unwrap();
-    let known = Known::read(file.path()).unwrap();
-    assert!(state.findings.groups()[0].is_known(&known));
-
-    let plain = record(EXPLORE, &workload(&[&["pause", "kill"]]), &[STALE_READ]);
-    state.add(&Line::Run(Box::new(plain)));
-    assert!(!state.findings.groups().iter().any(|group| group.is_known(&known)));
-}
-
-#[test]
 fn report_says_why_a_line_with_needs_does_not_accept_a_finding_yet() {
     let place = tempfile::tempdir().unwrap();
     let mut archive = Archive::open(&place.path().join("search"), false).unwrap();

@@ -270,7 +270,7 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
             core: &core,
             open: whole.calls.iter().filter(is_open).map(|call| call.operation).collect(),
         });
-        Refutation { core, violation, former_fingerprint: None }
+        Refutation { core, violation }
     }
 }
 

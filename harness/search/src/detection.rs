@@ -120,7 +120,7 @@ impl ByKind {
 }
 
 impl Detection {
-    /// Returns the audit that this version was released with (`docs/detection.md`).
+    /// Returns the audit that is part of the program (`docs/detection.md`).
     pub fn shipped() -> Self {
         serde_json::from_str(include_str!("detection.json")).expect("an audit wrote it")
     }

@@ -8,3 +8,4 @@ pub mod nights;
 pub mod runner;
 pub mod search;
 pub mod shrink;
+mod upgrade;

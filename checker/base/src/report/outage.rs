@@ -63,7 +63,7 @@ impl Signature {
     /// One may have further lines. For example, nodes complain whenever a peer is down, but only a
     /// run in which they served without that peer shows that this is normal.
     pub fn agrees_with(&self, other: &Self) -> bool {
-        // Releases up to 2852b448 stored no signatures.
+        // An outage without a signature contradicts no other.
         if self.is_empty() || other.is_empty() {
             return true;
         }

@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn audit_of_a_released_version_continues() {
+    fn stored_audit_continues() {
         let directory = tempfile::tempdir().unwrap();
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/samples");
         std::fs::copy(

@@ -11,6 +11,7 @@ use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
 use super::summary::Summary;
 use crate::runner::{self, Contents, Log, Owner, Run, copy_runs};
+use crate::upgrade;
 
 /// The most run directories that are kept of the same failure.
 const SAME_KEPT_MAX: usize = 5;
@@ -25,7 +26,8 @@ impl Contents for Results {
     const OWNER: Owner = Owner::Campaign;
 
     fn add_line(&mut self, line: &str) -> anyhow::Result<bool> {
-        Ok(self.add(serde_json::from_str(line)?))
+        let line = upgrade::campaign_line(serde_json::from_str(line)?);
+        Ok(self.add(serde_json::from_value(line)?))
     }
 
     fn results(&self) -> Option<String> {
@@ -120,7 +122,7 @@ impl Archive {
             }
             self.append(line)?;
         }
-        // Results of an older Faultline have no build that could replace another.
+        // Results of an unknown build cannot replace those of another.
         if cases.iter().all(|case| case.variant.build.is_none()) {
             return Ok(());
         }

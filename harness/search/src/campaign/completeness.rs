@@ -10,6 +10,7 @@ use super::record::{Record, RunOutcome};
 use super::results::Results;
 use super::shard::Shard;
 use crate::runner::RunPlan;
+use crate::upgrade;
 
 /// The most shards that are checked for results. The count in a log is untrusted.
 const SHARDS_MAX: u64 = 1 << 20;
@@ -57,8 +58,8 @@ fn missing_runs(
     plans: &[&CampaignPlan],
     part: Option<Shard>,
 ) -> (u64, BTreeSet<String>) {
-    // Only one build counts, so cases are compared without it. Shards of an older Faultline, which
-    // recorded no build, can then complete those of this one.
+    // Only one build counts, so cases are compared without it. Shards of an unknown build can then
+    // complete those of this one.
     let case_of = |run: &RunPlan| Case::of(run).without_build();
     let excluded = results.excluded();
     let counts = |run: &RunPlan| !excluded.contains(&Case::of(run));
@@ -156,11 +157,11 @@ fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
     Some(format!(
         "The shards tested different builds, and only the latest counts. Not counted: {} of {}.",
         describe_runs(&runs_of(results, &outdated)),
-        build.as_deref().unwrap_or("an older Faultline, which recorded no label"),
+        build.as_deref().unwrap_or("an unknown build without a label"),
     ))
 }
 
-/// Returns remarks on the results of other builds and of older versions of Faultline.
+/// Returns remarks on the results of other or unknown builds.
 fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
     let mut notes = Vec::new();
     let open = results.violations_of_unknown_build();
@@ -175,16 +176,16 @@ fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
         let runs =
             listed(open_runs.iter().map(|it| format!("{} with seed {}", it.title(), it.seed)));
         notes.push(format!(
-            "A violation that an older Faultline found counts until --resume has repeated its \
-             seed, with the same path and --set: {runs}."
+            "A violation of an unknown build counts until --resume has repeated its seed, \
+             with the same path and --set: {runs}."
         ));
     }
-    let old = Vec::from_iter(plans.iter().filter(|plan| plan.origin.is_none()));
-    if !old.is_empty() {
-        notes.push(Origin::UNKNOWN.into());
+    let undated = Vec::from_iter(plans.iter().filter(|plan| plan.origin.is_none()));
+    if !undated.is_empty() {
+        notes.push(upgrade::NO_ORIGIN.into());
     }
-    if old.iter().any(|plan| plan.is_timed()) {
-        notes.push("Nor did it record their shards, so some may be missing.".into());
+    if undated.iter().any(|plan| plan.is_timed()) {
+        notes.push(upgrade::NO_SHARDS.into());
     }
     notes
 }

@@ -22,8 +22,8 @@ struct Input<'a> {
 }
 
 impl Results {
-    /// Returns the open violations that still count. Releases up to d54aa7dd recorded no build, so
-    /// nothing shows that the system has changed since.
+    /// Returns the open violations that still count. Without a recorded build, nothing shows
+    /// that the system has changed since.
     pub(super) fn violations_of_unknown_build(&self) -> Vec<&Record> {
         let mut open = self.open_violations();
         open.retain(|record| record.plan.variant.build.is_none());

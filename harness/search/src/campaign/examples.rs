@@ -31,6 +31,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         explanations: Default::default(),
         logged_crashes: BTreeSet::new(),
         skipped_violations: BTreeSet::new(),
+        unknown_check: reason.as_ref().map(|_| "host".into()),
         reason,
         metrics: BTreeMap::new(),
         mutation_scores: BTreeMap::new(),
@@ -40,7 +41,6 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         run_directory: None,
         warnings: Vec::new(),
         earlier: Vec::new(),
-        unknown_check: None,
         slow_host: false,
         otherwise_unknown: false,
     }

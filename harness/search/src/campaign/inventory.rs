@@ -13,12 +13,6 @@ use serde_json::{Value, json};
 
 use crate::runner::{Build, Variant};
 
-/// The name of the input that is the text of a system file.
-const SYSTEM_FILE: &str = "the system file";
-/// Pairs of hashes that two releases gave to one build of a built-in system, the older one first.
-/// 570dc957 only added `-B` to the Python commands of Kafka.
-const SAME_SYSTEM_FILES: [(&str, &str); 1] = [("a089e5b29cb8ab07", "40cb90256e1b5589")];
-
 /// The hashes of the inputs of a system, by name. Several files may have the same name.
 pub(crate) type Hashes = BTreeMap<String, BTreeSet<String>>;
 
@@ -52,7 +46,7 @@ impl Inventory {
 
         let files = match (SystemFile::of(system), &system.maelstrom) {
             (Some(file), _) => {
-                texts.push((SYSTEM_FILE, file.fingerprint_text.clone()));
+                texts.push(("the system file", file.text.clone()));
                 texts.push(("`with` or `version`", choices(system).to_string()));
                 // An image that is missing fails the first run, with a better message.
                 let images = image_digests(system).unwrap_or_default();
@@ -104,18 +98,6 @@ impl Inventory {
         let size = || hash(&file.metadata().map_or(0, |it| it.len()).to_string());
         let read = || fingerprint(file).map_or_else(|_| size(), |hash| short(&hash));
         self.files.entry(file.into()).or_insert_with(read).clone()
-    }
-}
-
-/// Gives a stored build the fingerprint that it has now, if an earlier release gave it another.
-pub(super) fn update_fingerprint(build: &mut Build, inputs: &mut Hashes) {
-    for (older, newer) in SAME_SYSTEM_FILES {
-        if let Some(hashes) = inputs.get_mut(SYSTEM_FILE)
-            && hashes.remove(older)
-        {
-            hashes.insert(newer.into());
-            build.system = hash_of_inputs(inputs);
-        }
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use faultline_base::console::counted;
 use serde::{Deserialize, Serialize};
 
-use super::inventory::{Hashes, Inventory, update_fingerprint};
+use super::inventory::{Hashes, Inventory};
 use super::shard::Shard;
 use crate::runner::Build;
 
@@ -35,10 +35,6 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// What a report says about results that have no origin.
-    pub(crate) const UNKNOWN: &str = "An older Faultline wrote some of these results. It did not \
-        record their date, host or build, so they may be of another build.";
-
     /// Describes a start on this machine, now.
     pub fn new(
         inventory: &Inventory,
@@ -59,11 +55,6 @@ impl Origin {
             inputs: inventory.inputs.clone(),
             systems: inventory.systems.clone(),
         }
-    }
-
-    /// Makes the build of a stored search comparable with those of this release.
-    pub(crate) fn update_fingerprint(&mut self) {
-        update_fingerprint(&mut self.build, &mut self.inputs);
     }
 
     /// Returns when it started: `2026-12-31 02:17 UTC`.

@@ -20,7 +20,7 @@ pub struct CampaignPlan {
     pub first_seed: u64,
     /// The last seed. None for a campaign that goes on until its time is over.
     pub last_seed: Option<u64>,
-    /// Builds up to d54aa7dd did not store it.
+    /// Where and when it started, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
 }

@@ -14,9 +14,7 @@ use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, Conclusion, RUNS, Run, RunPlan, RunResult, cause_of_old_reason};
-
-const SUCCEEDED: &str = "succeeded_operations";
+use crate::runner::{Attempt, Conclusion, RUNS, Run, RunPlan, RunResult};
 
 /// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -77,7 +75,7 @@ pub struct Record {
     /// The attempts before this one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<Attempt>,
-    /// The check that gave the `reason`. Builds up to d54aa7dd did not store it.
+    /// The check that gave the `reason`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) unknown_check: Option<String>,
     /// Whether only a slow host made it unknown.
@@ -132,12 +130,6 @@ impl Record {
         self.conclusion().is_flaky()
     }
 
-    /// Whether it would have passed without its violations. Releases up to 2852b448 stored only
-    /// whether any operation succeeded.
-    pub(super) fn passes_otherwise(&self) -> bool {
-        !self.otherwise_unknown && self.metrics.get(SUCCEEDED) != Some(&0)
-    }
-
     /// Returns its fingerprints, with only that of the exit for a crash that has two.
     pub(crate) fn distinct_violations(&self) -> impl Iterator<Item = &str> {
         let is_alias = |it: &&str| self.logged_crashes.iter().any(|crash| crash.line == *it);
@@ -167,12 +159,17 @@ impl Record {
             (None, Some(attempt)) => (&attempt.unknown_check, &attempt.reason),
             (None, None) => return "",
         };
-        check.as_deref().unwrap_or_else(|| cause_of_old_reason(reason))
+        check.as_deref().unwrap_or(reason)
     }
 }
 
 fn is_otherwise_unknown(run: &Judgement) -> bool {
-    run.verdict == Verdict::Invalid && run.checks.iter().any(|it| it.verdict == Verdict::Unknown)
+    let has_unknown_check = run.checks.iter().any(|it| it.verdict == Verdict::Unknown);
+    run.verdict == Verdict::Invalid && (has_unknown_check || successes(run) == 0)
+}
+
+fn successes(run: &Judgement) -> u64 {
+    run.operations.values().map(|counts| counts.ok).sum()
 }
 
 fn explanations(run_verdict: &Judgement) -> BTreeMap<String, Vec<String>> {
@@ -212,8 +209,7 @@ fn violations(run: &Run) -> Vec<String> {
 fn metrics(result: &RunResult) -> BTreeMap<String, u64> {
     let RunResult { directory, run_verdict } = result;
     let mut metrics = BTreeMap::new();
-    let ok = run_verdict.operations.values().map(|counts| counts.ok).sum();
-    metrics.insert(SUCCEEDED.to_string(), ok);
+    metrics.insert("succeeded_operations".to_string(), successes(run_verdict));
 
     let gap =
         run_verdict.check(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
@@ -264,10 +260,8 @@ mod tests {
 
     #[test]
     fn cause_of_an_unknown_run_is_its_check_whatever_the_reason_says() {
-        let released = record(1, RunOutcome::Undecided, &[]);
-        assert_eq!(released.cause(), "host");
         let reason = Some("too slow: 3 s".into());
-        let reworded = Record { reason, unknown_check: Some("host".into()), ..released };
+        let reworded = Record { reason, ..record(1, RunOutcome::Undecided, &[]) };
         assert_eq!(reworded.cause(), "host");
     }
 }

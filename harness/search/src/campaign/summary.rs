@@ -168,7 +168,7 @@ impl Summary {
             denied: 0,
             tolerated_warnings: 0,
             has_pass: with(RunOutcome::Valid).next().is_some()
-                || accepted.iter().any(|record| record.passes_otherwise()),
+                || accepted.iter().any(|record| !record.otherwise_unknown),
         };
 
         let broad_lines = broad_lines(&runs, known);

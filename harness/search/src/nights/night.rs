@@ -40,7 +40,7 @@ pub struct Night {
     pub(super) runs: BTreeMap<Workload, Runs>,
 }
 
-/// When a result began, and with which build. An older Faultline recorded neither.
+/// When a result began, and with which build, if that is known.
 #[derive(Clone, Debug, Serialize)]
 pub struct Tested {
     /// The name of its directory.
@@ -164,7 +164,7 @@ impl Night {
         Column { tested: self.tested.clone(), runs }
     }
 
-    /// Whether it began earlier. One without a date is from an older Faultline, so it did.
+    /// Whether it began earlier. One without a date counts as earlier.
     pub(super) fn is_before(&self, other: &Self) -> bool {
         let dates = self.tested.started.as_ref().zip(other.tested.started.as_ref());
         dates.is_none_or(|(own, other)| own < other)

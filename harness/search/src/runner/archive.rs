@@ -16,7 +16,7 @@ pub const RUNS: &str = "trials";
 /// The directory of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
 pub(crate) const DATA: &str = "data";
 
-/// What writes an archive. Each has its own released format of lines.
+/// What writes an archive. Each has its own format of lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Owner {
     Campaign,
@@ -102,12 +102,17 @@ impl<C: Contents> Archive<C> {
         self.append_text(&serde_json::to_string(line)?)
     }
 
-    /// Adds the lines of another directory, if all of them are valid.
-    pub(crate) fn append_all(&mut self, other: &Path) -> anyhow::Result<()> {
+    /// Adds the lines of another directory, if all of them are valid and their sum `fits` ours.
+    pub(crate) fn append_all(
+        &mut self,
+        other: &Path,
+        fits: fn(&C, &C) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
         let log = C::OWNER.log(other);
         // Validate all lines on a scratch state first, so that a bad log changes nothing.
         let mut scratch = C::default();
         Log::read(&log, |line| scratch.add_line(line).map(drop))?;
+        fits(&self.state, &scratch).with_context(|| log.display().to_string())?;
         Log::read(&log, |line| self.append_text(line)).map(drop)
     }
 

@@ -32,8 +32,8 @@ pub(crate) use conclusion::exit_code_number;
 pub use conclusion::{Conclusion, is_warned_by_host, may_repeat};
 pub(crate) use log::Log;
 pub use plan::{Build, RunPlan, Variant};
+pub(crate) use process::Shortcuts;
 pub use process::{Attempt, MESSAGES, Run, RunResult};
-pub(crate) use process::{Shortcuts, cause_of_old_reason};
 pub(crate) use progress::Progress;
 
 /// Even a cluster that only waits has threads, sockets and mounts.

@@ -42,7 +42,7 @@ pub struct Variant {
     /// The version of workload and program, where results of different versions must not mix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
-    /// The build of the system in a campaign. Builds up to d54aa7dd did not store it.
+    /// The build of the system in a campaign, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<Build>,
 }

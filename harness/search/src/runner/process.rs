@@ -75,7 +75,7 @@ pub struct Attempt {
     /// Why it was unknown.
     pub reason: String,
     pub took_ms: u64,
-    /// The check that gave the reason. Builds up to d54aa7dd did not store it.
+    /// The check that gave the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unknown_check: Option<String>,
 }
@@ -236,12 +236,6 @@ impl Run {
     pub(crate) fn discard(&self) -> io::Result<()> {
         std::fs::remove_dir_all(&self.directory)
     }
-}
-
-/// Reads the cause from why a run was unknown, for records of builds up to d54aa7dd. They have only
-/// that sentence, which begins with the cause.
-pub(crate) fn cause_of_old_reason(reason: &str) -> &str {
-    reason.split_once(':').map_or(reason, |(cause, _)| cause)
 }
 
 /// Ends the processes that a killed run left, and removes its directory.

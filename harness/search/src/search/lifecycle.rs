@@ -14,15 +14,16 @@ impl Search {
     /// Faultline was built from `commit`.
     pub fn begin(&self, archive: &mut Archive, commit: Option<&str>) -> anyhow::Result<()> {
         let inventory = self.subject.inventory(self.label.clone());
+        let origin = Origin::new(&inventory, self.shard, self.seed, Some(self.seed), commit);
         archive.claim(Header {
             format: FORMAT,
             system: self.subject.name.clone(),
-            revision: self.subject.revision()?,
+            build: origin.build.clone(),
             variant: self.subject.variant.clone(),
             seed: self.seed,
             shard: self.shard,
             gaps: gaps::gaps(&self.subject),
-            origin: Some(Origin::new(&inventory, self.shard, self.seed, Some(self.seed), commit)),
+            origin: Some(origin),
         })
     }
 

@@ -7,7 +7,6 @@ mod extends;
 mod node;
 mod prepare;
 mod problems;
-mod released;
 mod roles;
 mod search;
 mod syntax;
@@ -123,9 +122,6 @@ pub struct SystemFile {
     /// The text of the file.
     #[serde(skip)]
     pub text: String,
-    /// What stands for the text in the fingerprint of a build.
-    #[serde(skip)]
-    pub fingerprint_text: String,
     /// What was ignored or changed, if it was converted from a Compose file.
     #[serde(skip)]
     pub conversion_warnings: Vec<String>,
@@ -337,10 +333,7 @@ impl SystemFile {
             })?;
             // Parse again with the inherited sections, until there is nothing left to add.
             if completed != text {
-                let mut file = Self::parse(path, &completed, directory)?;
-                file.fingerprint_text =
-                    extends::completed_as_released(text, base).unwrap_or(completed);
-                return Ok(file);
+                return Self::parse(path, &completed, directory);
             }
         }
 
@@ -349,7 +342,6 @@ impl SystemFile {
         }
         file.directory = directory;
         file.text = text.to_string();
-        file.fingerprint_text = released::version_of(text).to_string();
         let problems = file.problems(&map);
         if problems.is_empty() { Ok(file) } else { Err(Diagnostics::new(path, text, problems)) }
     }

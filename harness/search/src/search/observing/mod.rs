@@ -408,17 +408,12 @@ impl Observed<'_> {
     /// Returns the scenarios that began, in a run that took so many seconds.
     fn played(&self, took: f64) -> Vec<Played> {
         let scenarios = self.job.scenarios.iter();
-        let played = scenarios.zip(&self.spans).enumerate().map(|(rule, (scenario, span))| {
-            let has_operator = self.lines(Note::Operator).any(|event| span.contains(&event.time));
-            let is_last = rule + 1 == self.spans.len();
-            let ends_in_stall = || is_last && self.stall().is_some();
-            Played {
+        let played =
+            scenarios.zip(&self.spans).enumerate().map(|(rule, (scenario, span))| Played {
                 seconds: seconds(span.end - span.start).min(took),
                 missed: self.missed(rule, &scenario.needs),
-                stalled: has_operator || ends_in_stall(),
                 ..never_began(scenario)
-            }
-        });
+            });
         played.collect()
     }
 

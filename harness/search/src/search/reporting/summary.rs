@@ -21,6 +21,7 @@ use crate::search::state::stalls::Certainty;
 use crate::search::state::{State, Tally};
 use crate::search::subject::setup::{FAULTS, file_text, merge};
 use crate::shrink::Rate;
+use crate::upgrade;
 
 /// The most scenarios that are listed as not reached.
 const MISSED_MAX: usize = 10;
@@ -167,8 +168,8 @@ impl Summary {
         warnings
             .extend(BTreeSet::from_iter(fingerprints).iter().filter_map(|it| known.broad_line(it)));
 
-        let has_old_shard = state.headers.iter().any(|header| header.origin.is_none());
-        let mut notes = if has_old_shard { vec![Origin::UNKNOWN.into()] } else { Vec::new() };
+        let lacks_origin = state.headers.iter().any(|header| header.origin.is_none());
+        let mut notes = if lacks_origin { vec![upgrade::NO_ORIGIN.into()] } else { Vec::new() };
         if groups.iter().any(|group| group.may_become_known(known)) {
             notes.push(NOT_MINIMIZED.into());
         }

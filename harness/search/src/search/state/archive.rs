@@ -10,6 +10,7 @@ use faultline_os::processes::sha256;
 use super::State;
 use super::record::{FORMAT, Header, Line, Record};
 use crate::runner::{self, Contents, DATA, Owner, RUNS, Run, Variant, copy_runs};
+use crate::upgrade;
 
 /// The directory of a search.
 pub type Archive = runner::Archive<State>;
@@ -23,17 +24,7 @@ impl Contents for State {
     const OWNER: Owner = Owner::Search;
 
     fn add_line(&mut self, line: &str) -> anyhow::Result<bool> {
-        let mut line = serde_json::from_str(line)?;
-        if let Line::Search(header) = &mut line
-            && let Some(origin) = &mut header.origin
-        {
-            origin.update_fingerprint();
-        }
-        if let Line::Search(new) = &line
-            && let Some(difference) = self.headers.iter().find_map(|own| new.difference(own))
-        {
-            bail!("this is a search of another build, which differs in {difference}");
-        }
+        let line = serde_json::from_value(upgrade::search_line(serde_json::from_str(line)?))?;
         self.kept.extend(validated_directory(&line)?.map(PathBuf::from));
 
         // Only a merge drops repeated lines, because it may add the same shard twice. It keeps
@@ -123,11 +114,23 @@ impl Archive {
         if other.canonicalize()? == self.directory().canonicalize()? {
             return Ok(());
         }
-        self.append_all(other)?;
+        self.append_all(other, require_same_build)?;
         kinds::merge(self.directory(), other).context("cannot merge the kinds of log lines")?;
         let mut runs = self.state.kept.iter().filter(|run| other.join(run).is_dir());
         runs.try_for_each(|run| copy_runs(&other.join(run), &self.directory().join(run)))
     }
+}
+
+/// Fails if the log of `other` has a build that is new to a search which has begun.
+fn require_same_build(own: &State, other: &State) -> anyhow::Result<()> {
+    let Some(first) = own.headers.first() else { return Ok(()) };
+    for new in &other.headers {
+        let is_present = own.headers.iter().any(|header| header.build == new.build);
+        if !is_present && let Some(difference) = new.difference(first) {
+            bail!("this is a search of another build, which differs in {difference}");
+        }
+    }
+    Ok(())
 }
 
 /// Validates a line that may come from anybody, and returns its run directory.

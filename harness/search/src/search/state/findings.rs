@@ -550,15 +550,10 @@ fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
         workloads.push(whole.clone());
         return workloads;
     };
-    // Older searches stored no seed. They have not tried the history, and keep their result.
+    // Only a workload with its seed repeats the history of a cluster.
     let has_history = record.schedule.is_none() && whole["seed"].is_u64() && stall.is_decisive();
     if workloads.is_empty() || stall == Stall::Outage || has_history {
         workloads.push(whole.clone());
-    }
-    if sighting.may_reroute {
-        for workload in &mut workloads {
-            workload["clients"]["routing"] = "pinned".into();
-        }
     }
     workloads.into_iter().map(|workload| stall.confirming(workload)).collect()
 }

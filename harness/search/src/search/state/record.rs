@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::stalls::Observation;
 use crate::campaign::{Origin, Shard};
-use crate::runner::{Variant, cause_of_old_reason};
+use crate::runner::{Build, Variant};
 use crate::search::needs::Needs;
 use crate::search::scenarios::catalog::Requests;
 use crate::search::scenarios::crash_points::CrashPoint;
@@ -49,13 +49,13 @@ pub(crate) struct Ending {
 pub(crate) struct Header {
     pub(crate) format: u32,
     pub(crate) system: String,
-    /// The fingerprint of the system as builds up to d54aa7dd computed it. They have no origin.
-    pub(crate) revision: String,
+    pub(crate) build: Build,
     pub(crate) variant: Variant,
     pub(crate) seed: u64,
     pub(crate) shard: Shard,
     /// What the search cannot do, each with what would enable it.
     pub(crate) gaps: Vec<String>,
+    /// Where and when it started, and what its build is made of, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<Origin>,
 }
@@ -63,16 +63,13 @@ pub(crate) struct Header {
 impl Header {
     /// Names what differs if another search has tested another build.
     pub(crate) fn difference(&self, other: &Self) -> Option<String> {
-        match (&self.origin, &other.origin) {
-            (Some(own), Some(other)) if own.build == other.build => None,
-            (Some(own), Some(other)) => Some(own.difference(other)),
-            (Some(one), None) | (None, Some(one)) if one.build.label.is_some() => {
-                Some("label".into())
-            }
-            // An older search has no origin, so only the revisions can be compared.
-            _ if self.revision == other.revision => None,
-            _ => Some("system file, program or --set".into()),
+        if self.build == other.build {
+            return None;
         }
+        Some(match self.origin.as_ref().zip(other.origin.as_ref()) {
+            Some((own, other)) => own.difference(other),
+            None => "system file, program, --set, label or version of Faultline".into(),
+        })
     }
 }
 
@@ -143,13 +140,6 @@ impl UnknownCause {
             Self::Check(name) => name,
         }
     }
-
-    fn of_old_reason(reason: &str) -> Self {
-        match cause_of_old_reason(reason) {
-            "possible violation" => Self::PossibleViolation,
-            check => Self::Check(check.into()),
-        }
-    }
 }
 
 /// The result of a run.
@@ -160,7 +150,7 @@ pub(crate) struct Record {
     pub(crate) purpose: Purpose,
     pub(crate) setup: Setup,
     pub(crate) outcome: Outcome,
-    /// What made the outcome unknown. Builds up to d54aa7dd did not store it.
+    /// What made the outcome unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unknown_cause: Option<UnknownCause>,
     /// Of a baseline: why it is unknown, if other runs would be too.
@@ -215,8 +205,7 @@ impl Record {
         if !self.pointless.is_empty() {
             return None;
         }
-        let cause = self.unknown_cause.clone();
-        Some((cause.unwrap_or_else(|| UnknownCause::of_old_reason(why)), why))
+        Some((self.unknown_cause.clone().unwrap_or_else(|| UnknownCause::Check(why.clone())), why))
     }
 
     /// Lets the search go on, because a system that stalls by itself has bugs to find. But if the
@@ -238,9 +227,6 @@ pub(crate) struct Played {
     pub(crate) seconds: f64,
     /// Why some of its faults had no effect, if so.
     pub(crate) missed: Option<String>,
-    /// Whether the cluster was unavailable for long, or needed its operator. Only releases up to
-    /// 570dc957 read it, and they need it to merge a shard.
-    pub(crate) stalled: bool,
     /// Whether a node logged that it installed a snapshot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_snapshot: bool,
@@ -254,7 +240,7 @@ pub(crate) struct Sighting {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) alias: Option<String>,
     pub(crate) summary: String,
-    /// The steps that explain it. Builds up to 2852b448 did not store them.
+    /// The steps that explain it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) explanation: Vec<String>,
     /// What distinguishes an outage from those with other causes.
@@ -262,10 +248,6 @@ pub(crate) struct Sighting {
     pub(crate) signature: Signature,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(crate) is_timeout: bool,
-    /// Whether its repetition should ask every node, in case only the `leader` probe has failed.
-    /// Only builds up to d54aa7dd set it, because their clients did not `reroute_after` a while.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) may_reroute: bool,
     /// What its run shows, if it is a stall.
     #[serde(default, skip_serializing_if = "Observation::is_default")]
     pub(crate) observation: Observation,

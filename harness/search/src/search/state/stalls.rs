@@ -30,16 +30,15 @@ pub(crate) enum Stall {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Observation {
     pub(crate) certainty: Certainty,
-    /// Whether the leader was down, and no other was elected. Only 2852b448 set it, because its
-    /// outages had no signature.
+    /// Whether the leader was down, and no other was elected. It tells apart stored outages that
+    /// have no signature.
     pub(crate) is_leaderless: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Certainty {
-    /// A repetition decides, for example because the search ended during the wait. Builds up to
-    /// d54aa7dd stored only such stalls.
+    /// A repetition decides, for example because the search ended during the wait.
     #[default]
     Suspected,
     /// It lasted for the whole wait, but its check is unknown. The search cannot pass.

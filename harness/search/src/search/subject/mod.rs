@@ -9,13 +9,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
-use faultline_os::processes::{fingerprint, sha256};
 use faultline_spec::shipped::BuiltIn;
 use faultline_spec::workload::{Layout, REST, Workload, WorkloadSyntax};
 use faultline_spec::yaml::{self, Setting};
 use faultline_systems::load::check_text;
 use faultline_systems::system_file::file::{Snapshots, SystemFile};
-use faultline_systems::system_file::{image_digests, program_of};
+use faultline_systems::system_file::program_of;
 use serde_json::{Value, json};
 
 use self::clients::Client;
@@ -141,30 +140,6 @@ impl Subject {
             }
         }
         inventory
-    }
-
-    /// Returns the fingerprint of the system as builds up to d54aa7dd computed it, so that their
-    /// searches can be resumed and merged.
-    pub(super) fn revision(&self) -> anyhow::Result<String> {
-        let mut files = Vec::from_iter(self.variant.program.clone());
-        let mut images = Value::Null;
-        if let Some(file) = &self.file {
-            let system = self.plain_workload()?.system;
-            let program = |node: String| program_of(file, &system, &node, false);
-            files.extend(system.node_names().into_iter().filter_map(program));
-            if file.directory.is_dir() {
-                let companions = file.companions(&system, "", &file.directory).into_iter();
-                files.extend(companions.map(|it| file.directory.join(it)));
-            }
-            files.dedup();
-            // An image that is missing fails the first run, with a better message.
-            images = json!(image_digests(&system).unwrap_or_default());
-        }
-        let hashes: Vec<_> =
-            files.iter().map(|file| fingerprint(file).unwrap_or_default()).collect();
-        let text = self.file.as_ref().map_or(REFERENCE, |file| &file.fingerprint_text);
-        let inputs = json!([text, hashes, images, self.overrides, self.variant.plant]);
-        Ok(sha256(inputs.to_string().as_bytes())[..16].into())
     }
 
     pub(super) fn default_setup(&self) -> Setup {

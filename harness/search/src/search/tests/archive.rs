@@ -3,26 +3,24 @@
 use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
-use faultline_os::processes::sha256;
-use faultline_spec::shipped::BUILT_IN;
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::{record, subject, workload};
-use crate::campaign::{Known, Origin, Shard};
-use crate::runner::{Owner, Variant};
+use super::{record, workload};
+use crate::campaign::Known;
+use crate::runner::{Build, Owner, Variant};
 use crate::search::Archive;
 use crate::search::Summary;
 use crate::search::state::record::{Ending, FORMAT, Header, Line, Outcome, Purpose, UnknownCause};
 
-fn header(shard: &str, revision: &str) -> Header {
+fn header(shard: &str, build: &str) -> Header {
     let system = "toy".into();
     let variant = Variant::default();
     let shard = shard.parse().unwrap();
     Header {
         format: FORMAT,
         system,
-        revision: revision.into(),
+        build: Build { system: build.into(), label: None },
         variant,
         seed: 1,
         shard,
@@ -191,33 +189,24 @@ fn only_the_same_search_resumes_even_after_a_torn_line() {
     assert_eq!(Summary::of(&archive, &Known::default()).findings.len(), 1);
 }
 
-/// Stores a search of a built-in system whose file had this hash, and tries to resume it.
-fn resume_built_in(system: &str, hash: &str) -> anyhow::Result<()> {
-    let origin = Origin::new(&subject(system).inventory(None), Shard::WHOLE, 1, Some(1), None);
-    let header = Header { origin: Some(origin), ..header("1/1", "a") };
-    let mut stored = json!(header);
-    let origin = &mut stored["origin"];
-    origin["inputs"]["the system file"] = json!([hash]);
-    origin["system"] = json!(sha256(origin["inputs"].to_string().as_bytes())[..16]);
-
-    let place = tempfile::tempdir().unwrap();
-    let mut archive = Archive::open(place.path(), false).unwrap();
-    archive.append(&json!({ "search": stored })).unwrap();
-    archive.claim(header)
-}
-
 #[test]
-fn searches_of_the_built_in_systems_of_every_release_can_be_resumed() {
-    let released = include_str!("released_systems.txt");
-    for line in released.lines().filter(|line| !line.starts_with('#')) {
-        let words = Vec::from_iter(line.split(' '));
-        let resumed = resume_built_in(words[0], words[1]);
-        assert!(resumed.is_ok(), "{line}: {resumed:?}");
-    }
-    for system in BUILT_IN {
-        assert!(released.contains(&format!("\n{} ", system.name)), "add {}", system.name);
-        assert!(resume_built_in(system.name, "of another file").is_err(), "{}", system.name);
-    }
+fn search_of_another_build_is_not_merged_but_a_stored_merge_opens_whole() {
+    let place = tempfile::tempdir().unwrap();
+    let at = |name: &str| place.path().join(name);
+    shard(&at("a"), "1/2", &["lost write"], Some(None));
+    Archive::open(&at("b"), false).unwrap().claim(header("2/2", "b")).unwrap();
+    let mut archive = Archive::open(&at("out"), true).unwrap();
+    archive.merge(&at("a")).unwrap();
+    let error = format!("{:#}", archive.merge(&at("b")).unwrap_err());
+    assert!(error.contains("another build"), "{error}");
+
+    let mut stored = json!(header("2/2", "b"));
+    stored["revision"] = stored["build"].take()["system"].take();
+    archive.append(&json!({ "search": stored })).unwrap();
+    drop(archive);
+    let mut again = Archive::open(&at("again"), true).unwrap();
+    again.merge(&at("out")).unwrap();
+    assert_eq!(Summary::of(&again, &Known::default()).findings.len(), 1);
 }
 
 #[test]

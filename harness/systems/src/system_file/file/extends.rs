@@ -3,26 +3,15 @@
 use faultline_spec::shipped::BuiltIn;
 use serde_yaml::{Mapping, Value};
 
-use super::released;
-
 /// Returns the text with those sections after its own. So errors keep their lines, and a stored
 /// run keeps the sections even if the built-in system changes.
 pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     let unknown =
         || format!("`{base}` is no built-in system with a system file (`faultline list systems`)");
     let system = BuiltIn::find(base).ok_or_else(unknown)?;
-    completed_from(text, base, system.text)
-}
-
-/// Like [`completed`], with the sections that the built-in system had when it was released.
-pub(super) fn completed_as_released(text: &str, base: &str) -> Option<String> {
-    completed_from(text, base, released::version_of(BuiltIn::find(base)?.text)).ok()
-}
-
-fn completed_from(text: &str, base: &str, base_text: &str) -> Result<String, String> {
     let sections = |text| serde_yaml::from_str::<Mapping>(text).map_err(|error| error.to_string());
     let mut all = sections(text)?;
-    let mut inherited = sections(base_text)?;
+    let mut inherited = sections(system.text)?;
     if let Some(own) = all.get("clients") {
         forget_replaced_clients(&mut inherited, own);
     }

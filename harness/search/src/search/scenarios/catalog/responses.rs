@@ -61,9 +61,6 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
             }
         }
     }
-    // A resumed search may know a kind twice: releases up to 2852b448 stored other patterns.
-    let mut names = BTreeSet::new();
-    all.retain(|scenario| names.insert(scenario.name.clone()));
     all
 }
 

@@ -4,6 +4,7 @@
 pub mod audit;
 pub mod campaign;
 pub mod detection;
+mod known;
 pub mod nights;
 pub mod runner;
 pub mod search;

@@ -207,10 +207,11 @@ fn describe_runs(runs: &[&Record]) -> String {
 mod tests {
     use checker::verdict::ExitCode;
 
+    use super::super::Summary;
     use super::super::examples::shard;
     use super::super::results::Line;
-    use super::super::{Known, Summary};
     use super::*;
+    use crate::known::Known;
 
     /// Returns the exit code and the explanation of merged shards.
     fn merged(shards: &[&[Line]]) -> (ExitCode, String) {

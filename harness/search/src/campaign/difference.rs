@@ -11,9 +11,9 @@ use std::path::Path;
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
-use super::known::stands_for;
 use super::record::{Record, RunOutcome};
 use super::results::Results;
+use crate::known::stands_for;
 
 /// The chance that the interval misses the median.
 const MISS_CHANCE: f64 = 0.05;

@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::known::Known;
 use super::origin::{Origin, listed};
 use super::plan::Case;
 use super::record::{Record, RunOutcome};
 use super::results::Results;
+use crate::known::Known;
 use crate::runner::RunPlan;
 
 /// What a run has in common with its repetition on another build.

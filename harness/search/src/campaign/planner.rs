@@ -8,11 +8,11 @@ use faultline_base::console::err;
 use faultline_base::sanitize;
 
 use super::archive::Archive;
-use super::known::Known;
 use super::plan::{CampaignPlan, Case};
 use super::record::{Record, RunOutcome};
 use super::shard::Shard;
 use super::starts::StartFailures;
+use crate::known::Known;
 use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
 
 /// How long runs in progress may continue after the time limit.

@@ -14,13 +14,13 @@ use serde::Serialize;
 use super::assertions::Assertions;
 use super::completeness::Completeness;
 use super::gap::Gap;
-use super::known::Known;
 use super::origin::Origin;
 use super::plan::{Case, unchanged};
 use super::record::{Record, RunOutcome};
 use super::results::Results;
 use super::shard::Shard;
 use crate::detection::{Detection, Kind};
+use crate::known::Known;
 use crate::runner::{Conclusion, exit_code_number};
 
 /// Version of `campaign.json`.

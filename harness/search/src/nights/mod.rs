@@ -17,7 +17,8 @@ use serde::Serialize;
 
 pub use self::night::{Night, Tested};
 use self::track::Track;
-use crate::campaign::{Group, Known, is_campaign};
+use crate::campaign::{Group, is_campaign};
+use crate::known::Known;
 use crate::search::is_search;
 
 /// So many nights have a column in the table of failures.

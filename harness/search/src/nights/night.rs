@@ -9,7 +9,8 @@ use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use serde::{Deserialize, Serialize};
 
 use super::{Column, Rules, name_of};
-use crate::campaign::{Case, Origin, Record, Results, RunOutcome, stands_for};
+use crate::campaign::{Case, Origin, Record, Results, RunOutcome};
+use crate::known::stands_for;
 use crate::runner::Build;
 use crate::search::{self, is_search};
 

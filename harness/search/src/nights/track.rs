@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::night::{Night, Occurrences, RunSet, Workload};
 use super::{Failure, Status};
-use crate::campaign::Known;
+use crate::known::Known;
 
 /// A failure has gone if chance alone would hide it this rarely.
 const CHANCE_MAX: f64 = 0.05;

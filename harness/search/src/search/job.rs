@@ -12,7 +12,7 @@ use super::state::record::Purpose;
 use super::state::stalls::{has_progress_limit, with_progress_limit};
 use super::subject::Subject;
 use super::subject::setup::{BASELINE, Setup};
-use crate::campaign::Known;
+use crate::known::Known;
 
 /// A run to start.
 #[derive(Debug)]

@@ -25,7 +25,8 @@ use super::state::archive::Archive;
 use super::state::record::{Line, Outcome, Purpose};
 use super::subject::Subject;
 use super::subject::setup::file_text;
-use crate::campaign::{Known, Shard};
+use crate::campaign::Shard;
+use crate::known::Known;
 use crate::runner::{Planner, Run, RunPlan, Runner, Shortcuts};
 
 /// The seconds that a run takes after its last fault, at least.

@@ -6,7 +6,7 @@
 use checker::report::{check_of, is_outage, status_only, without_signature};
 use checker::run_checks::{commands, invariants, node_logs, nodes_alive, state_digests};
 
-use crate::campaign::Known;
+use crate::known::Known;
 use crate::search::needs::Harshness;
 use crate::search::state::data_loss::DATA_LOSS;
 use crate::search::state::findings::{Findings, Group};

@@ -11,7 +11,8 @@ use serde_json::json;
 
 use super::causes;
 use super::verdict;
-use crate::campaign::{Assertions, Known, Origin};
+use crate::campaign::{Assertions, Origin};
+use crate::known::Known;
 use crate::runner::exit_code_number;
 use crate::search::scenarios::scenario::Family;
 use crate::search::state::archive::Archive;

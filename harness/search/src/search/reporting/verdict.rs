@@ -6,7 +6,7 @@ use checker::report::Warning;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 
-use crate::campaign::Known;
+use crate::known::Known;
 use crate::search::scenarios::scenario::Family;
 use crate::search::state::State;
 use crate::search::state::findings::Group;

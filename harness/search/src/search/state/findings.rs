@@ -15,7 +15,7 @@ use super::data_loss::of_checker;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
 use super::stalls::{Certainty, Observation, Stall};
-use crate::campaign::Known;
+use crate::known::Known;
 use crate::search::needs::Needs;
 use crate::shrink::{Rate, list};
 

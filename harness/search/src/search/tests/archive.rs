@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use super::{record, workload};
-use crate::campaign::Known;
+use crate::known::Known;
 use crate::runner::{Build, Owner, Variant};
 use crate::search::Archive;
 use crate::search::Summary;

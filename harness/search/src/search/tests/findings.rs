@@ -10,7 +10,7 @@ use faultline_base::random::stream;
 use serde_json::Value;
 
 use super::{record, workload};
-use crate::campaign::Known;
+use crate::known::Known;
 use crate::search::needs::Needs;
 use crate::search::observing::sightings::withheld;
 use crate::search::reporting::causes::grouped;

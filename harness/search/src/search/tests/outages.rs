@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::catalog::jobs;
 use super::findings::exit_code;
 use super::{record, subject, timing, workload};
-use crate::campaign::Known;
+use crate::known::Known;
 use crate::search::needs::Needs;
 use crate::search::reporting::causes::grouped;
 use crate::search::scenarios::catalog::scenarios;

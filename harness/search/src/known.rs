@@ -4,16 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::properties::node_logs;
 use checker::report::{
     Warning, WarningKind, check_of, is_named_by, is_outage, status_only, without_detail,
     without_signature,
 };
+use checker::run_checks::node_logs;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
-
-use super::record::Record;
-use super::results::Results;
 
 /// The largest list that is read, in MiB.
 const FILE_MIB_MAX: u64 = 1;
@@ -41,7 +38,7 @@ impl Known {
         Ok(Self::parse(path, &text))
     }
 
-    fn parse(path: &Path, text: &str) -> Self {
+    pub(crate) fn parse(path: &Path, text: &str) -> Self {
         let mut known = Self { path: path.into(), ..Self::default() };
         for (mut line, number) in text.lines().map(fingerprint).zip(1..) {
             if let Some(signature) = line.strip_suffix(ANY_DETAIL) {
@@ -53,14 +50,6 @@ impl Known {
             }
         }
         known
-    }
-
-    /// Returns a warning for each line that is no violation of any run: it may be misspelt, or
-    /// fixed.
-    pub fn unmatched(&self, results: &Results) -> Vec<String> {
-        let runs = results.runs().into_iter();
-        let seen = runs.flat_map(|it| &it.violations);
-        self.not_among(&seen.map(String::as_str).collect())
     }
 
     /// Returns a warning for each line that is none of these fingerprints.
@@ -117,25 +106,6 @@ impl Known {
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
         self.lines.keys().any(|line| accepts(split_needs(line).0, fingerprint))
     }
-
-    /// Whether a violation of a run is known. One fingerprint of a crash may accept both.
-    pub(crate) fn accepts(&self, record: &Record, violation: &str) -> bool {
-        let mut aliases = record.logged_crashes.iter().filter_map(|it| it.alias_of(violation));
-        self.contains(violation) || aliases.any(|alias| self.names(alias))
-    }
-
-    /// Moves the known violations of a run to the end, so that a new one is named as its cause.
-    pub fn new_first(&self, record: &Record) -> Record {
-        let mut sorted = record.clone();
-        sorted.violations.sort_by_key(|violation| self.accepts(record, violation));
-        sorted
-    }
-
-    /// Whether every violation of a run is known. One new violation makes the run new.
-    pub fn covers(&self, record: &Record) -> bool {
-        let violations = &record.violations;
-        !violations.is_empty() && violations.iter().all(|one| self.accepts(record, one))
-    }
 }
 
 /// Whether a failure of one result may be the `fingerprint` of another, with less of its signature.
@@ -175,25 +145,10 @@ fn fingerprint(line: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use checker::report::LoggedCrash;
-
-    use super::super::examples::{record, results};
-    use super::super::record::RunOutcome;
     use super::*;
 
     fn list(text: &str) -> Known {
         Known::parse(Path::new("known.txt"), text)
-    }
-
-    #[test]
-    fn known_failure_never_hides_a_new_one() {
-        let known = list("# issue 7\nlinearizable: stale read\n\n  recovery: never  \n");
-        let covers =
-            |violations: &[&str]| known.covers(&record(1, RunOutcome::Violation, violations));
-        assert!(covers(&["linearizable: stale read"]));
-        assert!(covers(&["linearizable: stale read", "recovery: never"]));
-        assert!(!covers(&["linearizable: stale read", "linearizable: lost write"]));
-        assert!(!covers(&[]));
     }
 
     #[test]
@@ -202,27 +157,6 @@ mod tests {
         let [one, other] = ["KeyError", "OSError"].map(|it| format!("{pattern} and reports {it}"));
         assert!(list(pattern).contains(&one) && list(&one).contains(&one));
         assert!(!list(&one).contains(&other));
-    }
-
-    #[test]
-    fn either_exact_line_of_a_crash_accepts_it_and_a_line_without_a_signature_only_its_check() {
-        let any_exit = "nodes-alive: … terminated unexpectedly";
-        let pattern = "node-logs: `Assert`";
-        let exit = format!("{any_exit} with SIGABRT, assertion a in f");
-        let line = format!("{pattern} and reports Assertion a");
-        let mut run = record(1, RunOutcome::Violation, &[&exit, &line]);
-        let crash = |fatal| [LoggedCrash { exit: exit.clone(), line: line.clone(), fatal }].into();
-        run.logged_crashes = crash(false);
-        assert!(list(&exit).covers(&run) && !list(&line).covers(&run));
-        run.logged_crashes = crash(true);
-        let both = format!("{any_exit}\n{pattern}");
-        let other = format!("{any_exit} with SIGABRT");
-        let covers = |text: &str| list(text).covers(&run);
-        assert!(covers(&exit) && covers(&line) && covers(&both));
-        assert!(!covers(any_exit) && !covers(pattern) && !covers(&other));
-        assert!(
-            !list(&other).mentions(&exit) && list(&format!("{exit}; needs: a")).mentions(&exit)
-        );
     }
 
     #[test]
@@ -250,20 +184,8 @@ mod tests {
             "\"linearizable: stale read\"\t#7",
         ] {
             let known = list(line);
-            let run = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
-            assert!(known.covers(&run), "{line}: {known:?}");
+            assert!(known.contains("linearizable: stale read"), "{line}: {known:?}");
         }
-    }
-
-    #[test]
-    fn line_that_matches_nothing_gets_a_warning_with_the_nearest_fingerprint() {
-        let run = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
-        let known = list("linearizable: stale read\n# note\nlinearisable: stale read\n");
-        assert_eq!(
-            known.unmatched(&results([run])),
-            ["known.txt:3: no run has the violation `linearisable: stale read`; did you mean \
-              `linearizable: stale read`?"]
-        );
     }
 
     #[test]

@@ -190,12 +190,6 @@ impl Client {
         Ok(self.endpoint.local_addr()?.port())
     }
 
-    /// The address of all requests to nodes on this machine.
-    #[deprecated(note = "use `port`")]
-    pub fn local_addr(&self) -> std::io::Result<SocketAddr> {
-        Ok((Ipv4Addr::LOCALHOST, self.port()?).into())
-    }
-
     /// Connects to a node.
     pub async fn connect(
         &self,

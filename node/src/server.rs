@@ -34,26 +34,12 @@ const RESPONSES_MAX: Duration = Duration::from_millis(500);
 const FAREWELL: Duration = Duration::from_millis(30);
 
 /// Runs a node until it receives SIGTERM or SIGINT, or fails. Calls `ready` with the bound address
-/// once the node serves.
-pub fn run(options: Options, ready: impl FnOnce(SocketAddr)) -> Result<(), Error> {
-    run_with(options, LowerLimits::default(), ready)
-}
-
-/// Runs a node like [`run`], with lower internal limits.
-pub fn run_with(
+/// once the node serves. Without a `predecessor`, the node stops at an entry of its log whose
+/// effect depends on that.
+pub fn run(
     options: Options,
     limits: LowerLimits,
-    ready: impl FnOnce(SocketAddr),
-) -> Result<(), Error> {
-    run_after(None, options, limits, ready)
-}
-
-/// Runs a node like [`run_with`], on a log that has entries of this predecessor. Without one, the
-/// node stops at an entry whose effect depends on it.
-pub fn run_after(
     predecessor: Option<Predecessor>,
-    options: Options,
-    limits: LowerLimits,
     ready: impl FnOnce(SocketAddr),
 ) -> Result<(), Error> {
     let runtime =

@@ -50,16 +50,6 @@ pub struct Sent {
 impl SimulatedNode {
     /// Starts a node from its data directory. Its trace goes to `trace`. Of the options, those
     /// about sockets and other files have no effect.
-    pub fn start(
-        options: &Options,
-        directory: Directory,
-        clock: &VirtualClock,
-        trace: Box<dyn Write + Send>,
-    ) -> Result<Self, Error> {
-        Self::start_with((options, &LowerLimits::default()), directory, clock, trace)
-    }
-
-    /// Starts a node like [`Self::start`], with lower internal limits.
     pub fn start_with(
         (options, limits): (&Options, &LowerLimits),
         directory: Directory,

@@ -195,7 +195,7 @@ fn serve(arguments: ServeArguments) -> Exit {
     let ready = |address: SocketAddr| {
         out!("{}", serde_json::json!({ "ready": { "id": id, "addr": address } }));
     };
-    node::server::run_after(arguments.upgrade_from, options, limits, ready)
+    node::server::run(options, limits, arguments.upgrade_from, ready)
         .map_err(|error| run_failed(format!("node {id}: {error}")))?;
     Ok(ExitCode::Valid)
 }

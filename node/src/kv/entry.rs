@@ -5,9 +5,7 @@
 //! ```
 //!
 //! The mark names the limits that hold for the command, so that it has the same effect at every
-//! replay and on every replica. Entries of the commits aaf388e and 8c82c0e have none
-//! (`predecessor.rs`). Their nodes ignore what follows a proposal, so they can read new entries
-//! during a rolling upgrade.
+//! replay and on every replica. `predecessor.rs` chooses the limits of an entry without a mark.
 
 use super::command::Proposal;
 use super::limits::Limits;

@@ -53,9 +53,9 @@ impl Limits {
         session_bytes: SESSION_BYTES_MAX,
         sessions_bytes: SESSIONS_BYTES_MAX,
     };
-    /// The limits of entries that name none. Commit aaf388e had no limits and acknowledged such
-    /// commands. Only a response of this size was never acknowledged: it exceeds a frame of 4 MiB
-    /// even if every object takes a single byte there.
+    /// The limits of entries that name none, whose commands were acknowledged at any size. Only a
+    /// response of this size was never acknowledged: it exceeds a frame of 4 MiB even if every
+    /// object takes a single byte there.
     pub const UNNAMED: Self = Self {
         object_bytes: usize::MAX,
         response_bytes: SLOT_BYTES * (4 << 20),

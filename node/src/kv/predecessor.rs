@@ -4,6 +4,7 @@
 //! and their files are the same byte for byte. For nearly every entry that makes no difference. For
 //! the others the operator has to say which release the cluster ran.
 
+use std::io;
 use std::str::FromStr;
 
 use super::command::Proposal;
@@ -22,6 +23,15 @@ pub enum Predecessor {
 }
 
 impl Predecessor {
+    /// Returns the error for the entry at `index`, whose effect depends on the predecessor.
+    pub(crate) fn is_needed_for(index: u64) -> io::Error {
+        io::Error::other(format!(
+            "entry {index} of the log exceeds a size limit, and does not say which release wrote \
+             it: aaf388e executed such commands, and 8c82c0e refused them. Name the release that \
+             the cluster ran last, with `--upgrade-from aaf388e` or `--upgrade-from 8c82c0e`"
+        ))
+    }
+
     fn limits(self) -> Limits {
         match self {
             Self::WithoutLimits => Limits::UNNAMED,

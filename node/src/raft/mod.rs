@@ -158,7 +158,6 @@ mod install_snapshot;
 mod log;
 mod membership;
 mod message;
-mod old_names;
 mod planted;
 mod progress;
 mod random;
@@ -180,8 +179,6 @@ pub use self::effects::{
 };
 pub use self::log::{Entry, Payload};
 pub use self::message::{Body, Message};
-#[expect(deprecated, reason = "for programs that use it")]
-pub use self::old_names::Handover;
 pub use self::progress::Limits;
 pub use self::refusal::Refusal;
 pub use self::role::{Leadership, Role};

@@ -6,7 +6,7 @@ use super::ticker::Ticker;
 use crate::client::{Request, Response};
 use crate::error::Error;
 use crate::id::LogIndex;
-use crate::kv::{Limits, Proposal};
+use crate::kv::{Limits, Predecessor, Proposal};
 use crate::raft::{Answer, Commit, ConfirmedRead, Payload, Role};
 use crate::trace::{Event, Hash, Record};
 
@@ -64,14 +64,8 @@ impl Replica {
         if named != Limits::UNNAMED {
             return Ok(named);
         }
-        self.store.unnamed_limits(proposal, self.predecessor).ok_or_else(|| {
-            Error::Io(std::io::Error::other(format!(
-                "entry {index} of the log exceeds a size limit, and does not say which release \
-                 wrote it: aaf388e executed such commands, and 8c82c0e refused them. Name the \
-                 release that the cluster ran last, with `--upgrade-from aaf388e` or \
-                 `--upgrade-from 8c82c0e`"
-            )))
-        })
+        let limits = self.store.unnamed_limits(proposal, self.predecessor);
+        limits.ok_or_else(|| Error::Io(Predecessor::is_needed_for(index.0)))
     }
 
     /// Adds a digest of the state to the trace, unless this state has one already.

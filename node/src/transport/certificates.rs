@@ -65,12 +65,6 @@ impl Authority {
         Ok(Self { issuer, ca_pem, until: None })
     }
 
-    /// The name of [`Authority::load_or_create`] in commit aaf388e.
-    #[deprecated(note = "renamed to `load_or_create`")]
-    pub fn of(dir: &Path) -> Result<Self, Error> {
-        Self::load_or_create(dir)
-    }
-
     /// Lets new certificates expire after a duration.
     pub fn expiring(self, after: Duration) -> Self {
         Self { until: Some(SystemTime::now() + after), ..self }

@@ -39,7 +39,7 @@ impl Peer {
         let deaf = std::net::UdpSocket::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
         let peers = BTreeMap::from([(N2, deaf.local_addr().unwrap())]);
         let founders = BTreeSet::from([N1, N2]);
-        let address = serve(Options { peers, founders, ..options(dir.path(), &certs) });
+        let address = serve(Options { peers, founders, ..options(dir.path(), &certs) }, None);
         let config = client_config(&Identity::load(&certs, "n2", []).unwrap(), PEER_ALPN).unwrap();
         let as_n2 = connect(&dialing().unwrap(), config, address, "n1").await.unwrap();
         let client = Client::open(&certs, "client").unwrap().connect(address, N1).await.unwrap();

@@ -37,7 +37,7 @@ impl Node {
         let addresses = silent.iter().map(|socket| socket.local_addr().unwrap());
         let peers: BTreeMap<_, _> = (2..=5).map(NodeId).zip(addresses).collect();
         let founders: BTreeSet<_> = (1..=5).map(NodeId).collect();
-        let address = serve(Options { peers, founders, ..options(dir.path(), &certs) });
+        let address = serve(Options { peers, founders, ..options(dir.path(), &certs) }, None);
         let client = Client::open(&certs, "client").unwrap().connect(address, N1).await.unwrap();
         Self { address, client, certs, _dir: dir, _silent: silent }
     }

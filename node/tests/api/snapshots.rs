@@ -111,7 +111,7 @@ async fn ask(client: &Connection, request: &Request) -> Response {
 /// Starts a leader n1 with a large state and a compacted log.
 async fn lead(options: Options, certs: &Path) -> (SocketAddr, Connection) {
     let snapshot_entries = options.snapshot_entries;
-    let address = serve(options);
+    let address = serve(options, None);
     let client = Client::open(certs, "client").unwrap().connect(address, N1).await.unwrap();
     let write = Command::Write { key: "k".repeat(STATE_BYTES), value: 1 };
     let write = Request::Propose(Proposal::Plain(write));

@@ -26,7 +26,7 @@ fn start_with(dir: &Path, reads: Reads) -> SocketAddr {
     let certs = dir.join("certs");
     std::fs::create_dir(&certs).unwrap();
     Authority::new().unwrap().write(&certs, &["n1".into(), "client".into()]).unwrap();
-    serve(Options { reads, ..options(dir, &certs) })
+    serve(Options { reads, ..options(dir, &certs) }, None)
 }
 
 /// Waits until the trace contains a refused connection with these words in its reason.
@@ -138,7 +138,7 @@ async fn expired_certificate_is_refused() {
     // The directory keeps the authority's key, so that it can sign for another client.
     let authority = Authority::load_or_create(&certs).unwrap();
     authority.write(&certs, &["n1".into(), "client".into()]).unwrap();
-    let address = serve(options(dir.path(), &certs));
+    let address = serve(options(dir.path(), &certs), None);
     let call = async |name: &str| {
         let client = Client::open(&certs, name).unwrap();
         let session = client.connect(address, N1).await.ok()?;

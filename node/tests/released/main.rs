@@ -1,8 +1,6 @@
-//! What the releases from aaf388e to 2852b448 stored and understand.
+//! The data that each release has stored opens, whole.
 
 mod data;
 mod limits;
-mod mixed;
-mod names;
 #[path = "../support/mod.rs"]
 mod support;

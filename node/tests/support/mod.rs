@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use node::kv::Predecessor;
+use node::limits::LowerLimits;
 use node::raft::NodeId;
 use node::reads::Reads;
 use node::server::{Options, run};
@@ -33,8 +35,9 @@ pub(crate) fn options(dir: &Path, certs: &Path) -> Options {
 }
 
 /// Starts a node in a thread that ends with the test process. Returns its address.
-pub(crate) fn serve(options: Options) -> SocketAddr {
+pub(crate) fn serve(options: Options, predecessor: Option<Predecessor>) -> SocketAddr {
     let (sender, address) = std::sync::mpsc::channel();
-    std::thread::spawn(move || run(options, |address| sender.send(address).unwrap()).unwrap());
+    let ready = move |address| sender.send(address).unwrap();
+    std::thread::spawn(move || run(options, LowerLimits::default(), predecessor, ready).unwrap());
     address.recv().unwrap()
 }

@@ -124,8 +124,8 @@ fn least_recently_used_sessions_are_forgotten_when_responses_take_too_much() {
     assert!(read_once(&mut store, 140, 0, 0).is_ok());
 }
 
-/// A store with a list `k` of `elements`, appended by entries of commit aaf388e.
-fn with_list_of_aaf388e(elements: i64) -> Store {
+/// A store with a list `k` of `elements`, appended by entries without a mark.
+fn with_unlimited_list(elements: i64) -> Store {
     let mut store = Store::default();
     let steps: Vec<_> = (0..elements).map(|element| append("k", element)).collect();
     for (steps, index) in steps.chunks(40_000).zip(2..) {
@@ -139,7 +139,7 @@ fn with_list_of_aaf388e(elements: i64) -> Store {
 
 #[test]
 fn entry_without_a_mark_is_executed_beyond_the_limits_of_today() {
-    let mut store = with_list_of_aaf388e(FULL + 1);
+    let mut store = with_unlimited_list(FULL + 1);
     assert!(matches!(read(&store, "k"), Some(Object::List(list)) if list.len() as i64 == FULL + 1));
     let append = Proposal::Plain(Command::Append { key: key(), element: 1 });
     let (proposal, limits) = Proposal::from_entry(&append.to_entry()).unwrap();
@@ -147,18 +147,17 @@ fn entry_without_a_mark_is_executed_beyond_the_limits_of_today() {
 }
 
 #[test]
-fn entry_with_a_mark_can_be_read_by_versions_that_know_none() {
+fn entry_is_a_proposal_followed_by_its_mark() {
     let command = Command::Append { key: key(), element: -1 };
     let once = Proposal::Once { session: 9, sequence: 300, answered: 2, command };
     let entry = once.to_entry();
     assert_eq!(entry, [2, 9, 172, 2, 2, 4, 1, b'k', 1, 1]);
-    // This is how aaf388e and 8c82c0e read an entry.
-    assert_eq!(postcard::from_bytes(&entry), Ok(once));
+    assert_eq!(Proposal::from_entry(&entry), Ok((once, Limits::CURRENT)));
 }
 
 #[test]
 fn list_from_before_the_limits_is_read_whole() {
-    let store = with_list_of_aaf388e(500_000);
+    let store = with_unlimited_list(500_000);
     let snapshot = |times| store.query(&Query::Snapshot { keys: vec![key(); times] });
     assert!(matches!(read(&store, "k"), Some(Object::List(list)) if list.len() == 500_000));
     assert!(snapshot(2).is_ok());
@@ -167,7 +166,7 @@ fn list_from_before_the_limits_is_read_whole() {
 
 #[test]
 fn responses_from_before_the_limits_remove_no_session() {
-    let mut store = with_list_of_aaf388e(FULL);
+    let mut store = with_unlimited_list(FULL);
     let once = |session, sequence| {
         let command = Command::Transaction { steps: read_steps("k", 1) };
         Proposal::Once { session, sequence, answered: 0, command }

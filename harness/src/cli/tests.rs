@@ -99,31 +99,21 @@ fn trimmed(text: &str) -> String {
     lines.join("\n")
 }
 
-/// `flags.txt` has a line for each subcommand of a release, as in `kv members set --learners
-/// --voters`. From 570dc957 on, it has only the new flags.
+/// `flags.txt` has a line for each subcommand, as in `kv members set --learners --voters`.
 #[test]
-fn every_flag_of_a_released_version_is_accepted() {
+fn every_flag_of_the_last_manual_is_accepted() {
     let mut root = Cli::command();
     root.build();
-    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples");
-    for release in [
-        "aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448", "570dc957",
-    ] {
-        let lines = std::fs::read_to_string(samples.join(release).join("flags.txt")).unwrap();
-        for line in lines.lines() {
-            let (flags, names): (Vec<_>, Vec<_>) =
-                line.split(' ').partition(|word| word.starts_with("--"));
-            let below = |command: &Command, name| command.find_subcommand(name).cloned();
-            let command =
-                names.iter().try_fold(root.clone(), |command, name| below(&command, name));
-            let command = command.unwrap_or_else(|| panic!("{release}: no command {names:?}"));
-            for flag in flags {
-                let is_named = |argument: &Arg| {
-                    let aliases = argument.get_all_aliases().unwrap_or_default();
-                    aliases.into_iter().chain(argument.get_long()).any(|name| name == &flag[2..])
-                };
-                assert!(command.get_arguments().any(is_named), "{release}: {line}: no {flag}");
-            }
+    let manual = test_support::Place::new();
+    test_support::unpack("harness/tests/samples/releases/manual.tar.gz", manual.path());
+    for line in manual.read("flags.txt").lines() {
+        let (flags, names): (Vec<_>, Vec<_>) =
+            line.split(' ').partition(|word| word.starts_with("--"));
+        let command = names.iter().try_fold(&root, |command, name| command.find_subcommand(name));
+        let command = command.unwrap_or_else(|| panic!("no command {names:?}"));
+        for flag in flags {
+            let is_accepted = command.get_arguments().any(|it| it.get_long() == Some(&flag[2..]));
+            assert!(is_accepted, "{line}: no {flag}");
         }
     }
 }

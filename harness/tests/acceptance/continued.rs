@@ -2,16 +2,16 @@
 
 use serde_json::Value;
 use test_support::scheduler::concurrently;
-use test_support::{Place, check, has_namespaces, installed, text};
+use test_support::{Place, check, has_namespaces, installed, samples_of, text};
 
-use crate::old_formats::{RELEASES, copy_of};
+use crate::old_formats::complete_releases;
 
 const THIS_BINARY: &str = env!("CARGO_BIN_EXE_faultline");
 
 #[test]
 fn failures_of_every_release_are_continued() {
-    concurrently(RELEASES, |release| {
-        let place = copy_of(release);
+    concurrently(complete_releases(), |release| {
+        let place = samples_of(release);
         if place.path().join(release).join("campaign").exists() {
             continue_campaign(&place, release);
         }
@@ -24,26 +24,24 @@ fn crash_that_was_stored_without_a_signature_is_reproduced() {
     if !installed("python3") || !has_namespaces() {
         return;
     }
-    let place = copy_of("d54aa7dd/crash");
-    let system = place.path().join("crash/system");
-    let info = place.read("crash/run.json").replace("/project", system.to_str().unwrap());
-    place.file("crash/run.json", &info);
+    let place = samples_of("d54aa7dd");
+    let run = "d54aa7dd/crash";
+    let system = place.path().join(run).join("system");
+    let info = format!("{run}/run.json");
+    place.file(&info, &place.read(&info).replace("/project", system.to_str().unwrap()));
 
-    check(&place, &["replay", "crash", "--trust"], 1, &["found the same violation"]);
-    check(&place, &["bundle", "crash", "--trust", "--no-shrink", "--tries=1"], 0, &["1 of 1"]);
-    check(
-        &place,
-        &["shrink", "crash", "--trust", "--times=1", "--time=5s"],
-        1,
-        &["any message reproduced"],
-    );
+    check(&place, &["replay", run, "--trust"], 1, &["found the same violation"]);
+    check(&place, &["bundle", run, "--trust", "--no-shrink", "--tries=1"], 0, &["1 of 1"]);
+    let shrink = ["shrink", run, "--trust", "--times=1", "--time=5s"];
+    check(&place, &shrink, 1, &["any message reproduced"]);
 }
 
 #[test]
 fn outage_that_was_stored_with_a_signature_is_recognized() {
-    let place = copy_of("570dc957/outage");
-    check(&place, &["shrink", "outage", "--trust", "--time=0s"], 3, &["-- without a leader"]);
-    check(&place, &["bundle", "outage", "--tries=0"], 0, &[".tar.gz"]);
+    let place = samples_of("570dc957");
+    let run = "570dc957/outage";
+    check(&place, &["shrink", run, "--trust", "--time=0s"], 3, &["-- without a leader"]);
+    check(&place, &["bundle", run, "--tries=0"], 0, &[".tar.gz"]);
 }
 
 #[test]
@@ -51,7 +49,7 @@ fn campaign_that_was_stored_with_explanations_is_continued() {
     if !installed("python3") || !has_namespaces() {
         return;
     }
-    let place = copy_of("570dc957");
+    let place = samples_of("570dc957");
     let stored = "570dc957/campaign";
     check(&place, &["merge", stored, "--out=nights/first"], 1, &["2 with a violation"]);
 
@@ -65,7 +63,7 @@ fn campaign_that_was_stored_with_explanations_is_continued() {
 
 #[test]
 fn violation_of_an_unknown_build_counts_until_its_seed_has_passed() {
-    let place = copy_of("8c82c0e");
+    let place = samples_of("8c82c0e");
     place.file("small.yaml", &place.read("8c82c0e/pass/workload.yaml"));
     // Seeds 2 to 4 have failed, with a planted bug that these runs lack.
     for (seeds, code, words) in [

@@ -23,7 +23,7 @@ use std::process::{Command, Output, Stdio};
 
 use checker::analysis::{Judgement, Unknown};
 use checker::fingerprint::fingerprints;
-use test_support::{Place, repository, text};
+use test_support::{Place, RELEASES, repository, text, unpack_release};
 
 const PROMPT: &str = "$ ";
 
@@ -44,13 +44,17 @@ fn stored_samples_give_the_results_of_their_golden_files() {
     assert!(differences.is_empty(), "{differences}\nIf that is intended, set FAULTLINE_UPDATE=1.");
 }
 
-/// Copies the samples, with the checker's in `recordings`, and the binary as `bin/faultline`.
+/// Copies the samples, with a directory for each release, the checker's in `recordings`, and the
+/// binary as `bin/faultline`.
 fn copy_of_samples() -> Place {
     let place = Place::new();
     let sources = ["harness/tests/samples/.", "checker/tests/recordings"].map(repository);
     assert!(
         Command::new("cp").arg("-r").args(sources).arg(place.path()).status().unwrap().success()
     );
+    for release in RELEASES {
+        unpack_release(release, place.path());
+    }
     let binary = std::env::var_os("FAULTLINE_BINARY");
     let binary = binary.map_or_else(|| env!("CARGO_BIN_EXE_faultline").into(), PathBuf::from);
     std::fs::create_dir(place.path().join("bin")).unwrap();

@@ -62,6 +62,7 @@ chmod +x root/init
 cp "$binary" root/usr/bin/faultline
 cp "$script" root/check/check.sh
 cp -r "$here/../samples" root/check
+for archive in "$here"/../samples/releases/*.tar.gz; do tar xzf "$archive" -C root/check/samples; done
 rm -f disk
 /sbin/mkfs.ext4 -q -d root disk 4G
 # With -icount, an instruction takes 1 ns of the guest's time, however slow the emulation is.

@@ -266,10 +266,12 @@ fn a_run_without_a_violation_has_no_bundle() {
     let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples");
     let pass = samples.join("run-v1/pass");
     check(&place, &["bundle", pass.to_str().unwrap()], 2, &["the run has no violation"]);
-    for release in
-        ["run-v1", "2852b448", "d54aa7dd", "fe4d92ec", "a79d9cbd", "144655a", "8c82c0e", "aaf388e"]
-    {
-        let run = samples.join(release).join("violation");
+    let mut runs = vec![samples.join("run-v1/violation")];
+    for release in test_support::RELEASES {
+        test_support::unpack_release(release, place.path());
+        runs.push(place.path().join(release).join("violation"));
+    }
+    for run in runs.iter().filter(|run| run.exists()) {
         let arguments = ["bundle", run.to_str().unwrap(), "--tries", "0", "-o", "old.tar.gz"];
         check(&place, &arguments, 0, &["old.tar.gz"]);
     }

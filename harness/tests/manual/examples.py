@@ -3,7 +3,8 @@
 
     examples.py FAULTLINE [--no-run] [PAGE...]
 
-Each page is followed from top to bottom, in an empty directory with a link to `workloads`.
+Each page is followed from top to bottom, in an empty directory with a link to the `workloads`
+of its manual.
 
 A YAML block begins with a comment that says what it is:
 
@@ -177,7 +178,8 @@ def test_page(page, runs_commands):
     start, notes, is_right = time.monotonic(), [], True
     name = tempfile.mkdtemp()
     os.chmod(name, 0o755)  # PostgreSQL runs as a user of its own
-    Path(name, "workloads").symlink_to(ROOT / "workloads")
+    top = next(path for path in page.resolve().parents if (path / "workloads").is_dir())
+    Path(name, "workloads").symlink_to(top / "workloads")
     reader = Reader(Path(name), runs_commands)
     for line, language, options, text in blocks(page):
         absent = [p for p in options.get("needs", "").split(",") if p and not shutil.which(p)]

@@ -1,43 +1,27 @@
 //! Data directories and certificates that released versions wrote (`record.sh`).
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, UdpSocket};
-use std::path::{Path, PathBuf};
+use std::net::UdpSocket;
+use std::path::Path;
 use std::time::Duration;
 
 use node::client::{Client, Connection, Request, Response};
-use node::kv::{Answer, Command, Lock, Object, Proposal, Query, Store};
-use node::limits::LowerLimits;
+use node::kv::{Answer, Command, Lock, Object, Predecessor, Proposal, Query, Store};
 use node::raft::{NodeId, Payload};
-use node::server::{Options, run_after};
+use node::server::Options;
 use node::storage::Storage;
+use tempfile::TempDir;
+use test_support::{RELEASES, unpack};
 
 use crate::support::{options, serve};
 
-const COMMITS: [&str; 7] =
-    ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448"];
 const N1: NodeId = NodeId(1);
-/// The size that a node allocates for the first segment of its log.
-const SEGMENT_BYTES: u64 = 64 << 10;
 
-/// Copies a recorded directory, with the zeros that followed the log.
-fn data(commit: &str, name: &str, to: &Path) -> PathBuf {
-    let to = to.join("data");
-    std::fs::create_dir(&to).unwrap();
-    for entry in std::fs::read_dir(recorded(commit, name).join("data")).unwrap() {
-        let from = entry.unwrap().path();
-        let copy = to.join(from.file_name().unwrap());
-        std::fs::copy(&from, &copy).unwrap();
-        if copy.extension().is_some_and(|extension| extension == "wal") {
-            let segment = std::fs::File::options().write(true).open(copy).unwrap();
-            segment.set_len(SEGMENT_BYTES).unwrap();
-        }
-    }
-    to
-}
-
-pub(crate) fn recorded(commit: &str, name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit).join(name)
+/// Unpacks the directories `alone` and `member` of a release.
+pub(crate) fn recorded(commit: &str) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    unpack(&format!("node/tests/released/{commit}.tar.gz"), dir.path());
+    dir
 }
 
 /// The last entry of a data directory, and the digest of the state after it.
@@ -54,16 +38,6 @@ fn replay(data: &Path) -> (u64, String) {
         }
     }
     (last, store.digest().to_string())
-}
-
-/// Starts a node in a thread, as with `--upgrade-from`. Returns its address.
-pub(crate) fn serve_after(commit: &str, options: Options) -> SocketAddr {
-    let (sender, address) = std::sync::mpsc::channel();
-    let release = Some(commit.parse().unwrap());
-    let limits = LowerLimits::default();
-    let ready = move |address| sender.send(address).unwrap();
-    std::thread::spawn(move || run_after(release, options, limits, ready).unwrap());
-    address.recv().unwrap()
 }
 
 /// Asks until the node leads.
@@ -86,11 +60,12 @@ async fn read(client: &Connection, key: &str) -> Option<Object> {
 
 #[test]
 fn replay_comes_to_the_state_that_the_old_node_had() {
-    for commit in COMMITS {
+    for commit in RELEASES {
+        let recorded = recorded(commit);
         for name in ["alone", "member"] {
-            let dir = tempfile::tempdir().unwrap();
-            let (last, digest) = replay(&data(commit, name, dir.path()));
-            let expected = std::fs::read_to_string(recorded(commit, name).join("digest")).unwrap();
+            let dir = recorded.path().join(name);
+            let (last, digest) = replay(&dir.join("data"));
+            let expected = std::fs::read_to_string(dir.join("digest")).unwrap();
             assert_eq!(format!("{last} {digest}"), expected.trim(), "{commit}/{name}");
         }
     }
@@ -98,18 +73,15 @@ fn replay_comes_to_the_state_that_the_old_node_had() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_continues_with_old_data_and_old_certificates() {
-    for commit in COMMITS {
-        let dir = tempfile::tempdir().unwrap();
-        data(commit, "alone", dir.path());
-        let certs = recorded(commit, "alone").join("certs");
+    for commit in RELEASES {
+        let recorded = recorded(commit);
+        let dir = recorded.path().join("alone");
+        let certs = dir.join("certs");
         let learner = UdpSocket::bind("127.0.0.1:0").unwrap(); // It never responds.
         let peers = BTreeMap::from([(NodeId(2), learner.local_addr().unwrap())]);
-        let options = Options { incarnation: 3, peers, ..options(dir.path(), &certs) };
+        let options = Options { incarnation: 3, peers, ..options(&dir, &certs) };
         // Only the sample of aaf388e has a command beyond the limits after its snapshot.
-        let address = match commit {
-            "aaf388e" => serve_after(commit, options),
-            _ => serve(options),
-        };
+        let address = serve(options, (commit == "aaf388e").then_some(Predecessor::WithoutLimits));
         let client = Client::open(&certs, "client").unwrap().connect(address, N1).await.unwrap();
 
         let append = Command::Append { key: "list".into(), element: 4 };

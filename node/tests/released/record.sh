@@ -1,15 +1,16 @@
 #!/bin/bash
 # record.sh FAULTLINE COMMIT: lets a released binary write the data that the tests open.
 #
-# COMMIT/alone   a node with certificates; its last entries follow its snapshot
-# COMMIT/member  a node of a cluster whose clients had sessions
-# COMMIT/*/digest  the last entry and the state after it, from the trace of the node
+# COMMIT.tar.gz has:
+#   alone     a node with certificates; its last entries follow its snapshot
+#   member    a node of a cluster whose clients had sessions
+#   */digest  the last entry and the state after it, from the trace of the node
 set -eu
-faultline=$(realpath "$1"); commit=$2; out=$(realpath "$(dirname "$0")")/$commit; cd "$(mktemp -d)"
+faultline=$(realpath "$1"); commit=$2; here=$(realpath "$(dirname "$0")"); cd "$(mktemp -d)"
+out=samples
 
-keep() { # keep DATA TRACE NAME: without the zeros that follow the log
+keep() { # keep DATA TRACE NAME
   mkdir -p "$out/$3/data"; cp "$1"/* "$out/$3/data/"
-  for segment in "$out/$3"/data/*.wal; do perl -0777 -pi -e 's/\0+\z//' "$segment"; done
   zcat -f "$2" | grep state_digest | tail -1 |
     sed -E 's/.*"index":([0-9]+).*"state":"([^"]+)".*/\1 \2/' > "$out/$3/digest"
 }
@@ -48,6 +49,6 @@ duration: 4s
 faults:
   - { at: 2s, for: 500ms, all_of: [kill: { node: leader }] }
 END
-unpacked=$("$faultline" run --help | grep -o -m 1 -e --unpacked || :)
-"$faultline" run sessions.yaml --seed 1 $unpacked > run.log 2>&1
+"$faultline" run sessions.yaml --seed 1 > run.log 2>&1
 keep runs/latest/data/n1 "$(ls runs/latest/trace/n1.*.jsonl* | tail -1)" member
+"$here/../../../harness/tests/samples/releases/pack.sh" "$here/$commit.tar.gz" -C $out alone member

@@ -167,9 +167,9 @@ mod tests {
     #[test]
     fn stored_audit_continues() {
         let directory = tempfile::tempdir().unwrap();
-        let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/samples");
+        let samples = test_support::samples_of("8c82c0e");
         std::fs::copy(
-            samples.join("8c82c0e/audit/trials.jsonl"),
+            samples.path().join("8c82c0e/audit/trials.jsonl"),
             Owner::Campaign.log(directory.path()),
         )
         .unwrap();

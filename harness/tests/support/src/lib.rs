@@ -1,8 +1,10 @@
-//! What the tests of all crates share: running the binary, sharing the CPUs, and visible skips.
+//! What the tests of all crates share: running the binary, sharing the CPUs, visible skips, and
+//! stored samples.
 
 mod address;
 mod place;
 mod requirements;
+mod samples;
 pub mod scheduler;
 
 pub use self::address::own_address;
@@ -11,3 +13,4 @@ pub use self::requirements::{
     can_lose_power, can_skew_clocks, has_namespaces, installed, shared_data, skip_unless_required,
     skip_without,
 };
+pub use self::samples::{RELEASES, samples_of, unpack, unpack_release};

@@ -118,10 +118,13 @@ impl Acknowledged {
         self.0.lock().expect("no client panics").get(key)?.last_offset
     }
 
-    /// Returns a value that no client has sent to any stream.
-    pub(super) fn unsent_value(&self) -> i64 {
-        let contents = self.0.lock().expect("no client panics");
-        1 + contents.values().map(|content| content.greatest_sent).max().unwrap_or_default()
+    /// Reserves a value for a send to `key`, which no client has sent to any stream.
+    pub(super) fn unsent_value(&self, key: &str) -> i64 {
+        let mut contents = self.0.lock().expect("no client panics");
+        let greatest = contents.values().map(|content| content.greatest_sent).max();
+        let value = 1 + greatest.unwrap_or_default();
+        contents.entry(key.into()).or_default().greatest_sent = value;
+        value
     }
 
     /// Whether nodes agree on an object, and none lacks anything that was acknowledged to clients.

@@ -8,15 +8,17 @@ use checker::history::{Cause, EventType};
 use checker::history_checks::delivery::Guarantee;
 use checker::run_checks::evidence::ZERO_AS_MISSING;
 use faultline_spec::plan::{
-    Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
-    preparations,
+    Action, FinalStep, InitialState, Operation, OperationStream, final_steps_by_key,
+    initial_states, preparations,
 };
 use faultline_spec::workload::{ObjectKind, Routing, Workload};
 use faultline_systems::{Ending, Outcome};
 use serde_json::Value;
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::patience::Patience;
 use super::pool::ClientPool;
 use super::runner::ClientProcess;
 use super::worker::{Shared, Worker};
@@ -49,7 +51,7 @@ impl ClientPool {
 
     /// Opens all clients, and waits until they are connected where that takes long.
     pub async fn open(&self, workload: &Workload, seed: u64) -> Vec<ClientProcess> {
-        let mut connecting = tokio::task::JoinSet::new();
+        let mut connecting = JoinSet::new();
         for index in 0..workload.clients.count as usize {
             let mut client = ClientProcess::new(self, index, workload, seed);
             connecting.spawn(async move {
@@ -76,7 +78,7 @@ impl ClientPool {
         }
         let shared = Arc::new(Shared::new(self, workload));
         let start = Instant::now();
-        let mut clients = tokio::task::JoinSet::new();
+        let mut clients = JoinSet::new();
         for (index, runner) in opened.into_iter().enumerate() {
             let plan = OperationStream::new(workload, seed, index);
             let worker = Worker::new(runner, plan, shared.clone(), workload);
@@ -107,8 +109,9 @@ impl ClientPool {
         workload.workload.has_polling_sessions() && !self.acknowledged.was_new_entry_consumed()
     }
 
-    /// Reads every key after the heal, retrying until it succeeds or the time is over, and drains
-    /// queues. Every attempt is recorded. Returns the queues that were not drained in time.
+    /// Reads every key after the heal, and drains queues. The clients share the keys, and each
+    /// retries until its [`Patience`] is over. Every attempt is recorded. Returns the queues that
+    /// were not drained in time.
     ///
     /// Begins with the current leader, if it is known. A node that led before may not know yet that
     /// it does not any more, and would respond with what it has.
@@ -119,31 +122,52 @@ impl ClientPool {
         limit: Duration,
         stop: &CancellationToken,
     ) -> Vec<String> {
-        let (drains, reads): (Vec<_>, _) =
-            final_steps(workload).into_iter().partition(FinalStep::drains);
-        if !drains.is_empty() {
-            let takes = drains.into_iter().map(|step| step.operation).collect();
+        let keys = final_steps_by_key(workload);
+        let drains = keys.iter().flatten().filter(|step| step.drains());
+        let takes = Vec::from_iter(drains.map(|step| step.operation.clone()));
+        if !takes.is_empty() {
             return self.drain(workload, leader, takes, stop).await;
         }
 
-        let mut runner = ClientProcess::new(self, 0, workload, 0);
-        runner.routing = Routing::Leader;
-        runner.turn_to(leader);
-        let deadline = Instant::now() + limit;
-        if workload.workload.kind.profile().is_log {
-            let polls = reads.into_iter().map(|step| step.operation);
-            runner.poll_to_ends(polls, &self.acknowledged, deadline, stop).await;
-            return Vec::new();
+        let is_log = workload.workload.kind.profile().is_log;
+        let mut reading = JoinSet::new();
+        for (index, steps) in deal(keys, workload.clients.count as usize).into_iter().enumerate() {
+            let mut runner = ClientProcess::new(self, index, workload, 0);
+            runner.routing = Routing::Leader;
+            runner.turn_to(leader);
+            let acknowledged = self.acknowledged.clone();
+            let mut patience = Patience::new(limit, stop);
+            let stop = stop.clone();
+            reading.spawn(async move {
+                if is_log {
+                    let polls = steps.into_iter().map(|step| step.operation);
+                    runner.poll_to_ends(polls, &acknowledged, &mut patience, &stop).await;
+                } else {
+                    for step in steps {
+                        repeat(&mut runner, step, &mut patience).await;
+                    }
+                }
+                (runner, !patience.is_over())
+            });
         }
-        for step in reads {
-            repeat(&mut runner, step, deadline, stop).await;
-        }
+        let (mut runners, are_done): (Vec<_>, Vec<_>) =
+            reading.join_all().await.into_iter().unzip();
+
         let writes_zero = workload.writes_zero_at_end() && self.has_succeeded("write");
-        if writes_zero && Instant::now() < deadline {
-            write_zero(&mut runner, &workload.workload.key_names()[0]).await;
+        if writes_zero && !are_done.contains(&false) {
+            write_zero(&mut runners[0], &workload.workload.key_names()[0]).await;
         }
         Vec::new()
     }
+}
+
+/// Deals the keys to at most so many clients. The steps of a key stay together, in their order.
+fn deal(keys: Vec<Vec<FinalStep>>, clients: usize) -> Vec<Vec<FinalStep>> {
+    let mut shares = vec![Vec::new(); clients.min(keys.len())];
+    for (place, steps) in keys.into_iter().enumerate() {
+        shares[place % clients].extend(steps);
+    }
+    shares
 }
 
 /// Whether the workload is that of a broker which must deliver each message within a limit.
@@ -154,22 +178,19 @@ fn must_deliver(workload: &Workload) -> bool {
 }
 
 /// Performs a final step as often as it says, or until it returns nothing.
-async fn repeat(
-    runner: &mut ClientProcess,
-    step: FinalStep,
-    deadline: Instant,
-    stop: &CancellationToken,
-) {
+async fn repeat(runner: &mut ClientProcess, step: FinalStep, patience: &mut Patience) {
     let FinalStep { operation, times: mut left } = step;
-    while left > 0 && Instant::now() < deadline && !stop.is_cancelled() {
+    while left > 0 && !patience.is_over() {
         let outcome = runner.perform(operation.clone()).await;
         match outcome.ending {
-            Ending::Responded if outcome.value.is_null() => break,
             // Whoever has the lease may never release it.
-            Ending::Responded if is_held(&operation, &outcome) => {
+            Ending::Responded if !outcome.value.is_null() && is_held(&operation, &outcome) => {
                 tokio::time::sleep(FINAL_STEP_PAUSE).await;
             }
-            Ending::Responded => left -= 1,
+            Ending::Responded => {
+                patience.renew();
+                left = if outcome.value.is_null() { 0 } else { left - 1 };
+            }
             _ => tokio::time::sleep(FINAL_STEP_PAUSE).await,
         }
     }

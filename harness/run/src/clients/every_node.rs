@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::patience::Patience;
 use super::pool::ClientPool;
 use super::runner::ClientProcess;
 
@@ -45,7 +46,7 @@ impl ClientPool {
             self.steering.unless_held("add", change_last(first, workload)).await;
         }
 
-        // A round may last until the next one begins.
+        // A round may last until the next one is due, and longer while its reads succeed.
         let start = Instant::now();
         let rounds = rounds(workload, limit);
         let ends = rounds.iter().copied().skip(1).chain([limit + LAST_ROUND_LIMIT]);
@@ -56,7 +57,8 @@ impl ClientPool {
                 () = tokio::time::sleep_until(start + *begin) => {}
             }
             let responses;
-            (readers, responses) = read_all(readers, &reads, start + end, stop).await;
+            let patience = Patience::new(end - *begin, stop);
+            (readers, responses) = read_all(readers, &reads, &patience).await;
             self.keep_lagging(&mut reads, &responses);
             if reads.is_empty() {
                 return;
@@ -83,8 +85,8 @@ impl ClientPool {
         let mut pause = PAUSE;
         loop {
             let responses;
-            (readers, responses) =
-                read_all(readers, &reads, Instant::now() + start_limit, stop).await;
+            let patience = Patience::new(start_limit, stop);
+            (readers, responses) = read_all(readers, &reads, &patience).await;
             // A node without a response is not behind, and the later phases report it.
             let have_responded = responses.iter().flatten().all(Option::is_some);
             self.keep_lagging(&mut reads, &responses);
@@ -163,15 +165,14 @@ type Responses = Vec<Option<Value>>;
 async fn read_all(
     readers: Vec<ClientProcess>,
     reads: &[Operation],
-    deadline: Instant,
-    stop: &CancellationToken,
+    patience: &Patience,
 ) -> (Vec<ClientProcess>, Vec<Responses>) {
     let mut reading = JoinSet::new();
     for (index, mut reader) in readers.into_iter().enumerate() {
         let reads = reads.to_vec();
-        let stop = stop.clone();
+        let patience = patience.clone();
         reading.spawn(async move {
-            let responses = read_each_once(&mut reader, &reads, deadline, &stop).await;
+            let responses = read_each_once(&mut reader, &reads, patience).await;
             (index, reader, responses)
         });
     }
@@ -184,18 +185,17 @@ async fn read_all(
 async fn read_each_once(
     reader: &mut ClientProcess,
     reads: &[Operation],
-    deadline: Instant,
-    stop: &CancellationToken,
+    mut patience: Patience,
 ) -> Responses {
     let mut responses = vec![None; reads.len()];
     let mut open: VecDeque<_> = (0..reads.len()).collect();
     while let Some(place) = open.pop_front()
-        && Instant::now() < deadline
-        && !stop.is_cancelled()
+        && !patience.is_over()
     {
         let outcome = reader.perform(reads[place].clone()).await;
         if outcome.event_type == EventType::Ok {
             responses[place] = Some(outcome.value);
+            patience.renew();
         } else {
             open.push_back(place);
             tokio::time::sleep(PAUSE).await;

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::acknowledged::Acknowledged;
 use super::offset::{Offset, last_offset};
+use super::patience::Patience;
 use super::runner::ClientProcess;
 
 /// The pause before a stream is polled again.
@@ -38,21 +39,22 @@ impl ClientProcess {
         &mut self,
         polls: impl Iterator<Item = Operation>,
         acknowledged: &Acknowledged,
-        deadline: Instant,
+        patience: &mut Patience,
         stop: &CancellationToken,
     ) {
         let mut streams: Vec<_> =
             polls.map(|poll| Unfinished { poll, reached: None, has_ended: false }).collect();
-        self.poll_all(&mut streams, acknowledged, deadline, stop).await;
+        self.poll_all(&mut streams, acknowledged, patience).await;
 
         // The remaining streams are behind. Send one more entry to each, and poll again.
         let deadline = Instant::now() + EXTRA_LIMIT;
         // Without a response to its polls, it is unknown where a stream ends.
         streams.retain(|stream| stream.has_ended && !stop.is_cancelled());
         for stream in &streams {
-            self.send_one_more(stream.poll.key.clone(), acknowledged, deadline).await;
+            let key = stream.poll.key.as_deref().unwrap_or_default();
+            self.send_one_more(key, acknowledged, deadline).await;
         }
-        self.poll_all(&mut streams, acknowledged, Instant::now() + EXTRA_LIMIT, stop).await;
+        self.poll_all(&mut streams, acknowledged, &mut Patience::new(EXTRA_LIMIT, stop)).await;
     }
 
     /// Polls streams until each has reached its last known entry, or the time is over. Only those
@@ -61,17 +63,16 @@ impl ClientProcess {
         &mut self,
         streams: &mut Vec<Unfinished>,
         acknowledged: &Acknowledged,
-        deadline: Instant,
-        stop: &CancellationToken,
+        patience: &mut Patience,
     ) {
         loop {
             for stream in streams.iter_mut() {
-                self.poll_until_empty(stream, deadline).await;
+                self.poll_until_empty(stream, patience).await;
             }
             streams.retain(|Unfinished { poll, reached, .. }| {
                 *reached < acknowledged.last_offset(poll.key.as_deref().unwrap_or_default())
             });
-            if streams.is_empty() || Instant::now() + PAUSE >= deadline || stop.is_cancelled() {
+            if streams.is_empty() || patience.is_over() {
                 return;
             }
             tokio::time::sleep(PAUSE).await;
@@ -79,15 +80,9 @@ impl ClientProcess {
     }
 
     /// Sends a new value to a stream, and tries again until it gets a response or the time is over.
-    async fn send_one_more(
-        &mut self,
-        key: Option<String>,
-        acknowledged: &Acknowledged,
-        deadline: Instant,
-    ) {
+    async fn send_one_more(&mut self, key: &str, acknowledged: &Acknowledged, deadline: Instant) {
         while Instant::now() < deadline {
-            let send =
-                Operation { key: key.clone(), action: Action::Send(acknowledged.unsent_value()) };
+            let send = Operation::on(key, Action::Send(acknowledged.unsent_value(key)));
             if self.perform(send).await.ending == Ending::Responded {
                 return;
             }
@@ -95,11 +90,15 @@ impl ClientProcess {
         }
     }
 
-    async fn poll_until_empty(&mut self, stream: &mut Unfinished, deadline: Instant) {
-        while Instant::now() < deadline {
+    async fn poll_until_empty(&mut self, stream: &mut Unfinished, patience: &mut Patience) {
+        while !patience.is_over() {
             let outcome = self.perform_as_consumer(stream.poll.clone()).await;
             match (outcome.ending, last_offset(&outcome.value)) {
                 (Ending::Responded, _) if outcome.value == json!([]) => {
+                    // A stream that is behind ends again and again, which is no progress.
+                    if !stream.has_ended {
+                        patience.renew();
+                    }
                     stream.has_ended = true;
                     return;
                 }

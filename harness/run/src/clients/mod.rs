@@ -12,6 +12,7 @@ mod final_polls;
 mod leases;
 mod memory;
 mod offset;
+mod patience;
 mod pool;
 mod recent_writes;
 mod router;

@@ -15,7 +15,7 @@ pub fn preparations(workload: &Workload) -> Vec<Operation> {
 
 /// Returns the changes that one node gets before the final reads.
 pub fn last_changes(workload: &Workload) -> Vec<Operation> {
-    if workload.system.maelstrom.is_some() && !workload.has_first_generator() {
+    if workload.system.maelstrom.is_some() {
         workload.workload.kind.definition().last_changes("k0")
     } else {
         Vec::new()
@@ -25,10 +25,15 @@ pub fn last_changes(workload: &Workload) -> Vec<Operation> {
 /// Returns the operations that run after the heal. They inspect every key, so that the permanent
 /// loss of an acknowledged change becomes visible there at the latest.
 pub fn final_steps(workload: &Workload) -> Vec<FinalStep> {
+    final_steps_by_key(workload).into_iter().flatten().collect()
+}
+
+/// Returns the [`final_steps`] of each key.
+pub fn final_steps_by_key(workload: &Workload) -> Vec<Vec<FinalStep>> {
     let work = &workload.workload;
     let clients = workload.clients.count as usize;
-    let of_key = |key: &String| work.kind.definition().final_steps(work, key, clients);
-    work.key_names().iter().flat_map(of_key).collect()
+    let kind = work.kind.definition();
+    work.key_names().iter().map(|key| kind.final_steps(work, key, clients)).collect()
 }
 
 #[cfg(test)]

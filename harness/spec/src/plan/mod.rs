@@ -21,7 +21,7 @@ mod swarm;
 
 pub use budget::Damage;
 pub use clock::clock_change;
-pub use frame::{final_steps, last_changes, preparations};
+pub use frame::{final_steps, final_steps_by_key, last_changes, preparations};
 pub use initial::{InitialState, initial_states};
 pub use omissions::{Omission, omissions};
 pub use operations::OperationStream;

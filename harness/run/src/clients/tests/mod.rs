@@ -1,17 +1,14 @@
 //! Tests that the default clients of every kind of object find ordinary bugs of toy servers.
 
 mod bed;
+mod final_reads;
 mod toy;
 
-use std::path::Path;
-
 use checker::verdict::Verdict;
-use faultline_base::run_directory::RunInfo;
 use faultline_spec::workload::{ObjectKind, Workload};
-use faultline_systems::load::load_recorded;
 use serde_json::{Value, json};
 
-use self::bed::{ToyRun, lines_of_clients, workload};
+use self::bed::{ToyRun, workload};
 use self::toy::Quirk;
 use self::toy::Quirk::*;
 
@@ -164,25 +161,6 @@ fn at_a_rate_of_zero_only_the_final_reads_are_sent() {
     let mut workload = workload(MAELSTROM, "kind: register, keys: 2");
     workload.clients.rate = 0.0;
     assert_eq!(ToyRun::new(&workload, Correct, 1).lines().len(), 4);
-}
-
-#[test]
-fn first_generator_repeats_the_operations_of_a_stored_run_in_their_order() {
-    let run = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/samples/144655a/pass");
-    let seed = RunInfo::read(&run).unwrap().seed;
-    // Later on, the fault of that run holds up its clients.
-    let first_operations = |lines: Vec<Value>| -> Vec<_> {
-        let invoked = lines.into_iter().filter(|line| line["type"] == "invoke").take(12);
-        invoked.map(|line| ["process", "f", "key", "value"].map(|it| line[it].clone())).collect()
-    };
-    let again = |generator| {
-        let info = RunInfo { generator: Some(generator), ..RunInfo::sample("w") };
-        let workload = load_recorded(&run.join("workload.yaml"), &run, None, &info).unwrap();
-        first_operations(ToyRun::new(&workload, Correct, seed).lines())
-    };
-    let stored = first_operations(lines_of_clients(&run));
-    assert_eq!(again(1), stored);
-    assert_ne!(again(2), stored);
 }
 
 #[test]

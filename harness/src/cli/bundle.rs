@@ -243,7 +243,8 @@ impl<'a> Request<'a> {
         let copies = place.join("system");
         let omitted = stored_run.copy_system(file, &copies)?;
         bundle.add_system(&copies)?;
-        let original = |name: &str| stored_run.original(file, Path::new(name));
+        let companions = stored_run.companions(file)?;
+        let original = |name: &str| companions.omitted_file(Path::new(name));
         bundle.add_needs(&stored_run.workload.system, omitted, original);
         bundle.local_system(self.may_run)
     }

@@ -15,7 +15,7 @@ use faultline_spec::yaml::Diagnostics;
 use faultline_systems::load;
 use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::{COPIES, SystemFile};
-use faultline_systems::system_file::{Omissions, sealed};
+use faultline_systems::system_file::{Omissions, StoredCompanions, sealed};
 
 use super::check::LimitArguments;
 
@@ -97,11 +97,8 @@ impl StoredRun {
         directory: &Path,
     ) -> io::Result<Omissions> {
         std::fs::create_dir_all(directory)?;
-        let copies = self.dir.join(COPIES);
-        // Runs of older versions have no copies.
-        let has_copies = copies.exists() || self.trust != Trust::Start;
-        let from = if has_copies { &copies } else { &system.directory };
-        let omitted = system.copy_companions(&self.workload, &self.dir, from, directory)?;
+        let omitted =
+            system.copy_companions(&self.workload, &self.companions(system)?, directory)?;
         if let Some(object) = &self.workload.workload.custom {
             std::fs::write(directory.join(objects::COPY), &object.text)?;
         }
@@ -110,20 +107,20 @@ impl StoredRun {
         Ok(omitted)
     }
 
-    /// Returns where an omitted file is. Only runs of older versions have a copy of it.
-    pub(super) fn original(&self, system: &SystemFile, name: &Path) -> PathBuf {
-        let copy = self.dir.join(COPIES).join(name);
-        if is_below(name) && copy.exists() { copy } else { system.directory.join(name) }
+    /// Returns the files that the run has stored with its system file.
+    pub(super) fn companions(&self, system: &SystemFile) -> io::Result<StoredCompanions> {
+        StoredCompanions::upgrade(system, &self.workload, &self.dir, self.trust == Trust::Start)
     }
 
     /// Copies the system into a directory, with links to the omitted files.
     fn runnable_copy(&self, system: &SystemFile, directory: &Path) -> io::Result<PathBuf> {
         let omitted = self.copy_system(system, directory)?;
+        let companions = self.companions(system)?;
         let secrets = system.secrets(&self.workload.system);
         let names = omitted.keys().map(Path::new).chain(secrets.iter().filter_map(|it| it.file()));
         for name in names.filter(|name| is_below(name)) {
             let link = directory.join(name);
-            if let Ok(original) = self.original(system, name).canonicalize()
+            if let Ok(original) = companions.omitted_file(name).canonicalize()
                 && link.symlink_metadata().is_err()
             {
                 std::fs::create_dir_all(link.parent().unwrap_or(directory))?;

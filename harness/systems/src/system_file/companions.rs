@@ -5,12 +5,12 @@
 
 mod inputs;
 mod omission;
+mod upgrade;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use faultline_base::bounded_file::read_text;
 use faultline_base::script_files::with_imports;
 use faultline_spec::template::{Scope, Template};
 use faultline_spec::workload::{SystemSection, Workload};
@@ -20,6 +20,7 @@ use serde_yaml::Value;
 pub use self::inputs::command_inputs;
 use self::omission::Filter;
 pub use self::omission::{Omission, Omissions, is_private};
+pub use self::upgrade::StoredCompanions;
 use super::file::{COPIES, NodeSpec, SystemFile};
 use super::topology;
 
@@ -45,34 +46,22 @@ impl SystemFile {
         if omitted.is_empty() {
             return Ok(());
         }
-        // Create the directory even if it stays empty. A run without it counts as an old one, whose
-        // original files are copied later.
+        // Create the directory even if it stays empty, or the originals would stand in for it.
         std::fs::create_dir_all(run.join(COPIES))?;
         std::fs::write(run.join(OMITTED), json!(omitted).to_string())
     }
 
-    /// Copies the files of a run from `from` to `to`. Returns what the system needs and `to` lacks.
+    /// Copies the files of a run to `to`. Returns what the system needs and `to` lacks.
     pub fn copy_companions(
         &self,
         workload: &Workload,
-        run: &Path,
-        from: &Path,
+        stored: &StoredCompanions,
         to: &Path,
     ) -> io::Result<Omissions> {
-        let Workload { system, text, .. } = workload;
-        let filter = Filter::new(self, system);
-
-        // Older runs do not record their omissions, so derive them from the original files.
-        let originals = self.companions(system, text, &self.directory).into_iter();
-        let originals = originals.filter(|name| !from.join(name).exists());
-        let reason =
-            |name: &Path| filter.omission(&self.directory, name).unwrap_or(Omission::Absent);
-        let mut omitted: Omissions =
-            originals.map(|name| (text_of(&name), reason(&name))).collect();
-        omitted.extend(self.copy(workload, &filter, from, to)?);
-        if let Ok(recorded) = read_text(&run.join(OMITTED), 1) {
-            omitted.extend(serde_json::from_str::<Omissions>(&recorded)?);
-        }
+        let system = &workload.system;
+        let mut omitted = stored.lacking.clone();
+        omitted.extend(self.copy(workload, &Filter::new(self, system), &stored.directory, to)?);
+        omitted.extend(stored.recorded.clone());
 
         // Add the mounts, images and secret files that are neither copied nor listed yet. Images
         // are added even if a part of them is listed.

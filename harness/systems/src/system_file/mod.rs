@@ -48,7 +48,7 @@ use faultline_os::spawner::Placement;
 use faultline_spec::workload::{ObjectKind, SystemSection};
 
 pub use self::clients::{ClientContext, ClientSpec};
-pub use self::companions::{Omission, Omissions, command_inputs, is_private};
+pub use self::companions::{Omission, Omissions, StoredCompanions, command_inputs, is_private};
 pub use self::crash_message::CrashMessage;
 pub use self::fault_commands::{Begun, FaultCommands, HookRun};
 use self::file::{Leadership, SystemFile};

@@ -35,7 +35,6 @@ pub enum Group {
     Operations,
     Bugs,
     Systems,
-    #[value(alias = "mistakes")]
     Mutants,
     ExitCodes,
 }
@@ -490,13 +489,6 @@ mod tests {
     fn example_of_a_single_server_has_one_node() {
         let postgres = systems().into_iter().find(|it| it.name == "postgres").unwrap();
         assert_eq!(postgres.example.unwrap(), "system: { kind: postgres, nodes: 1 }");
-    }
-
-    #[test]
-    fn mutants_keep_their_old_name() {
-        for name in ["mutants", "mistakes"] {
-            assert_eq!(clap::ValueEnum::from_str(name, false), Ok(Group::Mutants));
-        }
     }
 
     #[test]

@@ -99,11 +99,11 @@ pub(super) struct RunOptions {
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
     /// Compress the files of runs that pass, and delete their nodes' data
-    #[arg(long = "compress", alias = "packed", overrides_with = "unpacked")]
-    packed: bool,
+    #[arg(long, overrides_with = "no_compress")]
+    compress: bool,
     /// Do not compress (the default)
-    #[arg(long = "no-compress", alias = "unpacked", overrides_with = "packed")]
-    unpacked: bool,
+    #[arg(long, overrides_with = "compress")]
+    no_compress: bool,
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,
@@ -354,7 +354,7 @@ impl RunOptions {
         let out = out.into();
         let publish = publish.into();
         let ready = Some(ready);
-        Self { out, seed, publish, packed: compresses, ready, ..Self::default() }
+        Self { out, seed, publish, compress: compresses, ready, ..Self::default() }
     }
 
     /// Returns the options of `faultline doctor SYSTEM`.
@@ -536,7 +536,7 @@ impl RunOptions {
             publish: self.publish.clone(),
             ready: self.ready.clone(),
             limits: request.limits,
-            compresses: self.packed && !self.unpacked,
+            compresses: self.compress && !self.no_compress,
             reports_passes: !self.report_failures_only,
             tests_mutants: !self.no_notices,
             progress: self.output.is_verbose(),

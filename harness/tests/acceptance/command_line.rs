@@ -108,7 +108,7 @@ fn reports_cover_all_runs_of_a_command() {
     }
 
     // A packed run can be checked and replayed all the same.
-    assert_eq!(output(&["--packed", "--quiet"]).status.code(), Some(0));
+    assert_eq!(output(&["--compress", "--quiet"]).status.code(), Some(0));
     assert!(!place.path().join("runs/latest/history.jsonl").exists());
     check(&place, &["check", "runs/latest", "--quiet"], 0, &["PASS  runs/latest"]);
     let history = "runs/latest/history.jsonl";

@@ -9,23 +9,16 @@ const OPTIONS: MatchOptions = MatchOptions {
     require_literal_leading_dot: false,
 };
 
-/// The parent of the data directory of a custom system. Paths began beside it once.
-const OUTER_DIRECTORY: &str = "data/";
 /// The shortest part of a UUID. One UUID in twenty has a part without a decimal digit.
 const HEX_DIGITS_MIN: usize = 4;
 
 /// Chooses files by their path within the data directory.
 #[derive(Debug)]
-pub struct FilePattern {
-    within: Pattern,
-    /// What follows after [`OUTER_DIRECTORY`], if the pattern begins with that.
-    from_outside: Option<Pattern>,
-}
+pub struct FilePattern(Pattern);
 
 impl FilePattern {
     pub fn new(written: &str) -> Result<Self, PatternError> {
-        let from_outside = written.strip_prefix(OUTER_DIRECTORY).map(Pattern::new).transpose()?;
-        Ok(Self { within: Pattern::new(written)?, from_outside })
+        Pattern::new(written).map(Self)
     }
 
     /// Returns a pattern for a file and for those that differ only in numbers and identifiers:
@@ -43,8 +36,7 @@ impl FilePattern {
 
     /// Whether the pattern means a file.
     pub fn matches(&self, path: &str) -> bool {
-        let patterns = [Some(&self.within), self.from_outside.as_ref()];
-        patterns.into_iter().flatten().any(|pattern| pattern.matches_with(path, OPTIONS))
+        self.0.matches_with(path, OPTIONS)
     }
 
     /// Returns why a text is no pattern of files within a data directory, if so.
@@ -79,14 +71,13 @@ mod tests {
         let matches = |pattern, path| FilePattern::new(pattern).unwrap().matches(path);
         for (pattern, path) in [
             ("member/wal/*.wal", "member/wal/1.wal"),
-            ("data/member/wal/*.wal", "member/wal/1.wal"),
             ("data/*.wal", "data/1.wal"),
             ("**/*.wal", "1.wal"),
             ("**", "member/.hidden"),
         ] {
             assert!(matches(pattern, path), "{pattern}, {path}");
         }
-        assert!(!matches("*.wal", "member/1.wal"));
+        assert!(!matches("*.wal", "member/1.wal") && !matches("data/*.wal", "1.wal"));
     }
 
     #[test]

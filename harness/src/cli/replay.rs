@@ -69,12 +69,7 @@ fn read(arguments: &ReplayArguments) -> Result<(StoredRun, Programs), String> {
     let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
     let StoredRun { info, workload, .. } = &stored_run;
     if info.plan.simulated {
-        let is_older = info.generator.is_none();
-        let setting = if is_older { " --set clients.generator=1" } else { "" };
-        return Err(format!(
-            "a simulated run is deterministic; repeat it with: {}{setting}",
-            info.command
-        ));
+        return Err(format!("a simulated run is deterministic; repeat it with: {}", info.command));
     }
     // The programs of a system file are there because the user trusts it.
     if workload.system.is_reference()

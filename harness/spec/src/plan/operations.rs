@@ -26,13 +26,9 @@ impl OperationStream {
         let mut random = stream(seed, &format!("client {client}"));
         let clients = workload.clients.count;
         let interval = Duration::from_secs_f64(f64::from(clients) / workload.clients.rate);
-        // Spread the clients over the interval, so that they do not all act at the same instant.
-        let phase = Duration::from_nanos(random.below(interval.as_nanos().max(1) as u64));
-        let pace = if workload.has_first_generator() {
-            Pace::fixed(interval, phase)
-        } else {
-            Pace::staggered(interval, clients, stream(seed, &format!("pace {client}")))
-        };
+        // The value is unused, but without this draw every seed would give other operations.
+        random.below(interval.as_nanos().max(1) as u64);
+        let pace = Pace::new(interval, clients, stream(seed, &format!("pace {client}")));
 
         // Clients write only greater numbers, so that every value has one source.
         let value_floor = if workload.follows_writes() {

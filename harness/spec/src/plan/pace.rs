@@ -19,12 +19,6 @@ pub struct Pace {
     /// The mean time between two operations.
     interval: Duration,
     due: Duration,
-    /// None for a fixed beat.
-    stagger: Option<Stagger>,
-}
-
-#[derive(Clone, Debug)]
-struct Stagger {
     random: Random,
     clients: u32,
     /// The slot of the operation that is due.
@@ -32,15 +26,11 @@ struct Stagger {
 }
 
 impl Pace {
-    /// Creates a fixed beat that begins at `phase`.
-    pub(super) fn fixed(interval: Duration, phase: Duration) -> Self {
-        Self { interval, due: phase, stagger: None }
-    }
-
     /// Creates the random gaps of one of so many clients.
-    pub(super) fn staggered(interval: Duration, clients: u32, random: Random) -> Self {
-        let mut stagger = Stagger { random, clients, slot: 0 };
-        Self { interval, due: stagger.moment(interval), stagger: Some(stagger) }
+    pub(super) fn new(interval: Duration, clients: u32, random: Random) -> Self {
+        let mut pace = Self { interval, due: Duration::ZERO, random, clients, slot: 0 };
+        pace.due = pace.moment();
+        pace
     }
 
     /// Returns when the next operation is due.
@@ -50,21 +40,14 @@ impl Pace {
 
     /// Notes that this operation begins `now`. A client that was held up does not catch up.
     pub fn begin(&mut self, now: Duration) {
-        self.due = match &mut self.stagger {
-            None => self.due.max(now) + self.interval,
-            Some(stagger) => {
-                let current = now.as_nanos() as u64 / nanoseconds(self.interval);
-                stagger.slot = current.max(stagger.slot + 1);
-                stagger.moment(self.interval)
-            }
-        };
+        let current = now.as_nanos() as u64 / nanoseconds(self.interval);
+        self.slot = current.max(self.slot + 1);
+        self.due = self.moment();
     }
-}
 
-impl Stagger {
     /// Chooses a moment in the current slot.
-    fn moment(&mut self, interval: Duration) -> Duration {
-        let length = nanoseconds(interval);
+    fn moment(&mut self) -> Duration {
+        let length = nanoseconds(self.interval);
         let is_shared = self.slot.is_multiple_of(SHARED_EVERY)
             && self.random.chance(SHARING_CLIENTS / f64::from(self.clients));
         let offset = if is_shared { 0 } else { self.random.below(length) };
@@ -86,7 +69,7 @@ mod tests {
 
     /// Returns when one of two clients begins its operations in 100 s, if each takes `latency`.
     fn times(seed: u64, client: &str, latency: Duration) -> Vec<Duration> {
-        let mut pace = Pace::staggered(INTERVAL, 2, stream(seed, client));
+        let mut pace = Pace::new(INTERVAL, 2, stream(seed, client));
         let mut times = Vec::new();
         let mut now = pace.due();
         while now < Duration::from_secs(100) {
@@ -118,10 +101,8 @@ mod tests {
     #[test]
     fn client_that_was_held_up_does_not_catch_up() {
         let late = 50 * INTERVAL;
-        let staggered = Pace::staggered(INTERVAL, 2, stream(1, "a"));
-        for mut pace in [staggered, Pace::fixed(INTERVAL, Duration::ZERO)] {
-            pace.begin(late);
-            assert!((late..=late + INTERVAL).contains(&pace.due()));
-        }
+        let mut pace = Pace::new(INTERVAL, 2, stream(1, "a"));
+        pace.begin(late);
+        assert!((late..=late + INTERVAL).contains(&pace.due()));
     }
 }

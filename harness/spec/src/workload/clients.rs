@@ -45,15 +45,12 @@ pub struct Clients {
     /// once. If left out, nothing is retried.
     #[serde(default, with = "units::SomeDurationText")]
     pub retry_for: Option<Duration>,
-    /// The version of the operation generator; default 2. Version 1 sends at fixed intervals, never
-    /// writes 0, and sends nothing that must be rejected. Runs recorded with it are replayed with
-    /// it.
+    /// The version of the operation generator. It can only be 2, which is the default.
     #[serde(default = "latest_generator")]
     pub generator: u32,
 }
 
-/// Returns the latest version of the generator. A change of the operations that a seed gives needs
-/// a new one, so that stored runs still replay.
+/// Returns the version of the generator, which runs record.
 pub fn latest_generator() -> u32 {
     2
 }

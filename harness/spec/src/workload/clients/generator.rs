@@ -3,11 +3,6 @@
 use crate::workload::shape::Workload;
 
 impl Workload {
-    /// Whether clients do what they did in the first version of the generator.
-    pub(crate) fn has_first_generator(&self) -> bool {
-        self.clients.generator == 1
-    }
-
     /// Whether clients write the value 0, which programs tend to take for "nothing".
     pub fn writes_zero(&self) -> bool {
         let kind = self.workload.kind.profile();
@@ -30,20 +25,18 @@ impl Workload {
 
     /// An initial value may be 0, and the files of nodes do not show which 0 is a write.
     fn may_write_zero(&self) -> bool {
-        !self.has_first_generator() && self.workload.initial.is_none() && !self.follows_writes()
+        self.workload.initial.is_none() && !self.follows_writes()
     }
 
     /// Whether clients send operations that a correct system must refuse. They would count against
     /// a limit on the fraction of failures, or on the time between successes of one operation.
     pub fn provokes_refusals(&self) -> bool {
         let expect = &self.expect;
-        !self.has_first_generator()
-            && expect.availability.is_none()
-            && expect.gap_max.by_operation.is_empty()
+        expect.availability.is_none() && expect.gap_max.by_operation.is_empty()
     }
 
     /// Whether one request may poll several streams. Templates and client adapters know one key.
     pub(crate) fn polls_several_keys(&self) -> bool {
-        !self.has_first_generator() && self.system.maelstrom.is_some()
+        self.system.maelstrom.is_some()
     }
 }

@@ -10,6 +10,7 @@ mod problem;
 mod suite;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 mod validate;
 
 use std::path::Path;
@@ -21,7 +22,6 @@ use faultline_spec::objects::{self, ObjectFile};
 use faultline_spec::shipped;
 use faultline_spec::workload::{
     ObjectKind, Source, SystemFacts, SystemKind, SystemSection, Workload, WorkloadSyntax,
-    latest_generator,
 };
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Parsed, Setting, words};
 use serde_json::json;
@@ -33,6 +33,7 @@ pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;
 pub use self::problem::object;
+use self::upgrade::upgrade;
 use self::validate::{is_plain, validate};
 pub use self::validate::{problem_with, problem_with_name, unsupported_in_simulation};
 use crate::system_file::file::{COPIES, SystemFile};
@@ -54,7 +55,7 @@ pub fn load_with(
     if !path.exists() && shipped::text(path).is_none() {
         return Err(Diagnostics::new(path, "", vec![missing(path)]));
     }
-    let text = yaml::read(path, "workload")?;
+    let text = upgrade(path, yaml::read(path, "workload")?, None);
     let source = Source { settings: settings.to_vec(), ..Source::new(path, &text, directory) };
     let workload = parse_all(source, only_seed)?;
     if workload.is_detached() {
@@ -78,23 +79,18 @@ fn missing(path: &Path) -> Diagnostic {
 }
 
 /// Loads the workload of a run. Relative paths begin in `dir`, where the workload was. `system`
-/// is the copy of the system file that the run made. The workload gets the generator and the images
-/// that the run had.
+/// is the copy of the system file that the run made. The workload gets the images that the run had.
 pub fn load_recorded(
     path: &Path,
     dir: &Path,
     system: Option<&Path>,
     info: &RunInfo,
 ) -> Result<Workload, Diagnostics> {
-    let text = yaml::read(path, "workload")?;
+    let text = upgrade(path, yaml::read(path, "workload")?, Some(info));
     let system = system.map(Into::into);
 
     // Settings become a part of the text, from which `shrink` and `bundle` write their workloads.
-    let generator = info.generator.unwrap_or(1);
     let mut settings = Vec::new();
-    if generator != latest_generator() {
-        settings.push(format!("clients.generator={generator}"));
-    }
     if !info.images.is_empty() {
         settings.push(format!("system.images={}", json!(info.images)));
     }

@@ -12,6 +12,23 @@ fn workload_without_faults_is_valid_however_it_says_so() {
 }
 
 #[test]
+fn number_of_planned_faults_is_limited_over_all_rules() {
+    let day = GOOD.replace("duration: 30s", "duration: 24h").replace("for: 2s", "for: 50ms");
+    let each_second = day.replace("every: 5s", "every: 1s");
+    read(&each_second).unwrap_or_else(|error| panic!("{error}"));
+    let second_rule = "  - { every: 2s, for: 1s, pause: any }\nchecks:";
+    for (text, count) in [
+        (day.replace("every: 5s", "every: 100ms"), 864_000),
+        (each_second.replace("one_of", "all_of"), 259_200),
+        (each_second.replace("checks:", second_rule), 129_600),
+    ] {
+        let error = read(&text).unwrap_err().to_string();
+        assert!(error.starts_with("w.yaml:13:"), "{error}");
+        assert!(error.contains(&format!("the rules plan {count} faults")), "{error}");
+    }
+}
+
+#[test]
 fn expected_faults_are_one_number_or_one_for_each_rule() {
     for good in ["faults: 3", "faults: [2]"] {
         let text = GOOD.replace("ok: { read: 100 }", good);

@@ -12,6 +12,10 @@ use faultline_spec::yaml::Segment;
 use super::{Validation, extended};
 use crate::system_file::file::SystemFile;
 
+/// The most faults and waits of a schedule: one each second for a day. It is made before the run,
+/// and needs some kilobytes for each.
+const PLANNED_MAX: usize = 100_000;
+
 const NO_WRITES: &str = "this waits for acknowledged writes, but the clients send none";
 const ONE_OR_ALL: &str = "the target must be a single node, or `all`";
 const NOT_ONE: &str = "the target must be a single node";
@@ -26,7 +30,32 @@ pub(crate) fn step_path(number: usize, rule: &FaultRule, place: usize) -> Vec<Se
     }
 }
 
+/// Counts the faults and waits that a rule plans for a run.
+fn planned(rule: &FaultRule, duration: Duration) -> usize {
+    let of_step = |step: &RuleStep| match step.choice {
+        Choice::OneOf => 1,
+        Choice::AllOf => step.faults.len().max(1),
+    };
+    rule.occurrences(duration).saturating_mul(rule.steps.iter().map(of_step).sum())
+}
+
 impl Validation<'_> {
+    pub(super) fn number_of_faults(&mut self) {
+        // An invalid rule may have a period of 0.
+        if !self.problems.is_empty() {
+            return;
+        }
+        let rules = self.workload.faults.iter();
+        let counts = Vec::from_iter(rules.map(|rule| planned(rule, self.workload.duration)));
+        let total = counts.iter().copied().fold(0, usize::saturating_add);
+        let Some(largest) = (0..counts.len()).max_by_key(|number| counts[*number]) else { return };
+        let message = format!(
+            "the rules plan {total} faults and waits, and a run can have {PLANNED_MAX}: let this \
+             rule occur less often, or shorten `duration` and run more seeds"
+        );
+        self.require(total <= PLANNED_MAX, &path!["faults", largest], message);
+    }
+
     pub(super) fn rule(&mut self, number: usize) {
         let rule = &self.workload.faults[number];
         let rule_path = path!["faults", number];

@@ -30,6 +30,7 @@ pub(super) fn validate(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     for number in 0..workload.faults.len() {
         check.rule(number);
     }
+    check.number_of_faults();
     check.checks();
     check.expectations();
     check.problems.sort_by_key(|problem| problem.place);
@@ -186,8 +187,9 @@ impl Validation<'_> {
         let message = "must be longer than the timeout of one attempt, and at most 30s";
         self.require(retry_for, &path!["clients", "retry_for"], message);
 
-        let is_known = (1..=latest_generator()).contains(&clients.generator);
-        let message = format!("the generator version must be from 1 to {}", latest_generator());
+        let is_known = clients.generator == latest_generator();
+        let message = "only version 2 exists: remove `generator`, after which a seed may give other \
+                       operations";
         self.require(is_known, &path!["clients", "generator"], message);
     }
 
@@ -217,7 +219,7 @@ impl Validation<'_> {
             self.require(!early, &path!["system", "first_election_timeout"], message);
         }
         let is_possible = work.zero != Some(true) || self.workload.writes_zero();
-        let message = "clients never write 0 with `initial`, `copies` or `generator: 1`";
+        let message = "clients never write 0 with `initial` or `copies`";
         self.require(is_possible, &path!["workload", "zero"], message);
     }
 

@@ -10,6 +10,7 @@ pub mod console;
 pub mod harness_mutant;
 pub mod lock;
 pub mod output_file;
+pub mod proc;
 pub mod random;
 pub mod recorder;
 pub mod run_directory;

@@ -6,6 +6,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::Context;
+use faultline_base::proc;
+use faultline_os::processes::kernel;
 
 /// A process, killed when dropped.
 #[derive(Debug)]
@@ -51,19 +53,9 @@ impl Drop for Process {
     }
 }
 
-/// Reads `/proc/<pid>/stat`. CPU times are the 14th and 15th field, in ticks; the 24th is resident
-/// pages.
 fn usage(pid: u32) -> Option<Usage> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name of the program stands in parentheses and may contain anything.
-    let fields: Vec<_> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-    let number = |field: usize| fields.get(field - 3)?.parse::<u64>().ok();
-    let ticks = number(14)? + number(15)?;
-    let second = rustix::param::clock_ticks_per_second();
-    Some(Usage {
-        cpu: Duration::from_secs_f64(ticks as f64 / second as f64),
-        memory_bytes: number(24)? * rustix::param::page_size() as u64,
-    })
+    let memory_bytes = proc::stat(pid).ok()?.rss * procfs::page_size();
+    Some(Usage { cpu: kernel::cpu_time(pid)?, memory_bytes })
 }
 
 #[cfg(test)]

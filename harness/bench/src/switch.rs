@@ -209,14 +209,10 @@ fn flood(path: Path, duration: Duration) -> anyhow::Result<Option<f64>> {
 /// Returns the CPU time of the threads that forward packets for the switch.
 fn cpu_time_of_ports() -> anyhow::Result<Duration> {
     let mut total = 0;
-    for thread in std::fs::read_dir("/proc/self/task")? {
-        let thread = thread?.path();
-        let name = std::fs::read_to_string(thread.join("comm")).unwrap_or_default();
-        if name.starts_with("port ") {
-            let times = std::fs::read_to_string(thread.join("schedstat"))?;
-            // The first field is the time on a CPU, in nanoseconds.
-            let running = times.split(' ').next().and_then(|time| time.parse::<u64>().ok());
-            total += running.context("the kernel does not report the CPU time of threads")?;
+    for thread in procfs::process::Process::myself()?.tasks()?.flatten() {
+        if thread.stat().is_ok_and(|stat| stat.comm.starts_with("port ")) {
+            let times = thread.schedstat().context("the kernel does not report CPU times")?;
+            total += times.sum_exec_runtime;
         }
     }
     Ok(Duration::from_nanos(total))

@@ -151,8 +151,8 @@ pub(super) fn proc() -> Result<String, String> {
     if kernel::cpu_time(pid).is_none() {
         return Err(format!("/proc/{pid}/stat does not report CPU time"));
     }
-    std::fs::read(format!("/proc/{pid}/environ"))
-        .map_err(|error| format!("/proc/{pid}/environ: {error}"))?;
+    let environment = procfs::process::Process::new(pid as i32).and_then(|it| it.environ());
+    environment.map_err(|error| error.to_string())?;
     let ourselves = std::path::Path::new(OURSELVES);
     if !kernel::runs(std::process::id(), ourselves) {
         return Err("/proc/<pid>/exe does not name the executable".into());

@@ -23,6 +23,7 @@ mod machines;
 mod maelstrom;
 mod maelstrom_programs;
 mod merged_logs;
+mod names;
 mod network_faults;
 mod nights;
 mod nodes;

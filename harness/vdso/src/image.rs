@@ -5,8 +5,10 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 
+use faultline_base::proc;
 use object::read::elf::ElfFile64;
 use object::{Object, ObjectSymbol};
+use procfs::process::MMapPath;
 
 /// No vDSO is larger.
 const SIZE_MAX: u64 = 1 << 20;
@@ -22,9 +24,13 @@ pub(crate) struct Vdso {
 impl Vdso {
     /// Reads the vDSO of a process.
     pub(crate) fn read(pid: u32, memory: &File) -> io::Result<Self> {
-        let maps = maps(pid)?;
-        let vdso = maps.lines().find(|line| line.ends_with("[vdso]"));
-        let (address, end) = vdso.and_then(range).ok_or_else(|| unusable("has no vDSO"))?;
+        let maps = proc::maps(pid)?.0;
+        if maps.is_empty() {
+            // The process has ended.
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        let vdso = maps.iter().find(|map| map.pathname == MMapPath::Vdso);
+        let (address, end) = vdso.ok_or_else(|| unusable("has no vDSO"))?.address;
         if end - address > SIZE_MAX {
             return Err(unusable("has a vDSO of an unlikely size"));
         }
@@ -48,22 +54,6 @@ impl Vdso {
         let place = place.ok_or_else(|| unusable("has no system call in its vDSO"))?;
         Ok(self.address + place as u64)
     }
-}
-
-/// Reads `/proc/<pid>/maps`, which is empty once the process has ended.
-pub(crate) fn maps(pid: u32) -> io::Result<String> {
-    match std::fs::read(format!("/proc/{pid}/maps"))? {
-        maps if maps.is_empty() => Err(io::ErrorKind::NotFound.into()),
-        maps => Ok(String::from_utf8_lossy(&maps).into_owned()),
-    }
-}
-
-/// Returns the addresses of a line of [`maps`].
-fn range(line: &str) -> Option<(u64, u64)> {
-    let (begin, end) = line.split_whitespace().next()?.split_once('-')?;
-    let begin = u64::from_str_radix(begin, 16);
-    let end = u64::from_str_radix(end, 16);
-    Some((begin.ok()?, end.ok()?)).filter(|(begin, end)| begin < end)
 }
 
 fn unusable(what: &str) -> io::Error {

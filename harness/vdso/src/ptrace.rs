@@ -3,8 +3,10 @@
 use std::io;
 use std::mem::MaybeUninit;
 
+use faultline_base::proc;
 use libc::c_void;
 pub(crate) use libc::user_regs_struct as Registers;
+use procfs::process::Status;
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 
 /// The signal that interrupts the tracer when it waits. It is ignored by default.
@@ -178,17 +180,14 @@ fn signal(process: u32, thread: Pid, signal: i32) {
     unsafe { libc::syscall(libc::SYS_tgkill, process as libc::pid_t, thread.as_raw_pid(), signal) };
 }
 
-/// Returns a number of `/proc/<thread>/status`.
-pub(crate) fn status(thread: Pid, key: &str) -> Option<u32> {
-    let status = std::fs::read(format!("/proc/{thread}/status")).ok()?;
-    // The name of a thread need not be text.
-    let status = String::from_utf8_lossy(&status);
-    status.lines().find_map(|line| line.strip_prefix(key))?.trim().parse().ok()
+/// Returns what `/proc` says about a thread, unless it has ended.
+pub(crate) fn status(thread: Pid) -> Option<Status> {
+    proc::status(thread.as_raw_pid() as u32).ok()
 }
 
 fn is_own_child(thread: Pid) -> bool {
-    status(thread, "PPid:") == Some(std::process::id())
-        && status(thread, "Tgid:") == Some(thread.as_raw_pid() as u32)
+    status(thread)
+        .is_some_and(|it| it.ppid as u32 == std::process::id() && it.tgid == thread.as_raw_pid())
 }
 
 /// Returns the registers that hold the arguments of a system call.

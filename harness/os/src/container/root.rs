@@ -9,6 +9,8 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use faultline_base::proc;
+use procfs::MountEntry;
 use rustix::fs::statvfs;
 use rustix::mount::{
     MountFlags, MountPropagationFlags, UnmountFlags, mount, mount_bind, mount_bind_recursive,
@@ -176,8 +178,8 @@ impl Root {
 
 /// Whether the kernel shows this image as the root of a process.
 pub fn runs_image(pid: u32, digest: &str) -> bool {
-    let mounts = fs::read_to_string(format!("/proc/{pid}/mounts")).unwrap_or_default();
-    mounts.lines().any(|line| line.starts_with(&format!("{digest} / overlay ")))
+    let mounts: Vec<MountEntry> = proc::read(pid, "mounts").unwrap_or_default();
+    mounts.iter().any(|it| it.fs_spec == digest && it.fs_file == "/" && it.fs_vfstype == "overlay")
 }
 
 /// Makes a bind mount read-only.

@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread::available_parallelism;
 use std::time::Duration;
 
-use rustix::param::clock_ticks_per_second;
+use faultline_base::proc;
+use procfs::process::Schedstat;
 use rustix::thread::{CpuSet, sched_getaffinity};
 use serde_json::{Value, json};
 
 use crate::processes::kernel::descendants;
 
 /// The times of each thread since it began, by its id.
-type Threads = BTreeMap<String, Times>;
+type Threads = BTreeMap<i32, Times>;
 
 /// How long a thread ran, and how long it waited for a CPU, in seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -98,11 +99,12 @@ fn idle_time() -> Option<(f64, f64)> {
     if ticks.is_empty() {
         return None;
     }
-    let seconds = ticks.iter().sum::<u64>() as f64 / clock_ticks_per_second() as f64;
+    let seconds = ticks.iter().sum::<u64>() as f64 / procfs::ticks_per_second() as f64;
     Some((seconds, ticks.len() as f64))
 }
 
 /// Parses `/proc/stat`: the fourth and fifth number of a CPU are `idle` and `iowait`.
+/// `procfs` drops the numbers of the CPUs, which have gaps where one is offline.
 fn idle_ticks(stat: &str, is_allowed: impl Fn(usize) -> bool) -> Vec<u64> {
     let of_cpu = |line: &str| {
         let (cpu, times) = line.strip_prefix("cpu")?.split_once(' ')?;
@@ -116,43 +118,36 @@ fn idle_ticks(stat: &str, is_allowed: impl Fn(usize) -> bool) -> Vec<u64> {
 
 /// Reads the times of all threads of a process. Returns none if the process is gone.
 fn threads(pid: u32) -> Threads {
-    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
-    let read = |thread: std::fs::DirEntry| {
-        let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
-        Some((thread.file_name().into_string().ok()?, times(&text)?))
-    };
-    threads.filter_map(read).collect()
+    let threads = proc::process(pid).and_then(|process| process.tasks().ok());
+    let threads = threads.into_iter().flatten().flatten();
+    threads.filter_map(|thread| Some((thread.tid, times(&thread.schedstat().ok()?)))).collect()
 }
 
-/// Parses `schedstat`: the nanoseconds that a thread ran, those that it waited for a CPU, and how
-/// often it ran (kernel, `sched-stats.rst`).
-fn times(text: &str) -> Option<Times> {
-    let mut fields = text.split_whitespace();
-    let ran: f64 = fields.next()?.parse().ok()?;
-    let waited: f64 = fields.next()?.parse().ok()?;
-    Some(Times { ran: ran / 1e9, waited: waited / 1e9 })
+fn times(nanoseconds: &Schedstat) -> Times {
+    let ran = nanoseconds.sum_exec_runtime as f64 / 1e9;
+    Times { ran, waited: nanoseconds.run_delay as f64 / 1e9 }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn threads(each: &[(&str, f64, f64)]) -> Threads {
-        each.iter().map(|&(thread, ran, waited)| (thread.into(), Times { ran, waited })).collect()
+    fn threads(each: &[(i32, f64, f64)]) -> Threads {
+        each.iter().map(|&(thread, ran, waited)| (thread, Times { ran, waited })).collect()
     }
 
     #[test]
     fn waits_are_summed_and_the_longest_may_be_that_of_a_node() {
         let earlier = Waits {
-            harness: threads(&[("1", 0.0, 1.0), ("2", 0.0, 9.0)]),
-            descendants: threads(&[("7", 2.0, 5.0)]),
+            harness: threads(&[(1, 0.0, 1.0), (2, 0.0, 9.0)]),
+            descendants: threads(&[(7, 2.0, 5.0)]),
             idle: Some((10.0, 2.0)),
             ..Waits::default()
         };
         // Thread 2 has ended, and threads 3 and 8 are new.
         let now = Waits {
-            harness: threads(&[("1", 0.0, 1.25), ("3", 0.0, 0.25)]),
-            descendants: threads(&[("7", 2.25, 5.75), ("8", 0.25, 0.5)]),
+            harness: threads(&[(1, 0.0, 1.25), (3, 0.0, 0.25)]),
+            descendants: threads(&[(7, 2.25, 5.75), (8, 0.25, 0.5)]),
             idle: Some((10.25, 2.0)),
             ..Waits::default()
         };
@@ -174,12 +169,10 @@ mod tests {
 
     #[test]
     fn this_kernel_reports_the_waits_of_the_harness_and_of_its_children() {
-        assert_eq!(times("500000000 250000000 2\n"), Some(Times { ran: 0.5, waited: 0.25 }));
-        assert_eq!(times("nothing"), None);
         let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         // The kernel may omit a child while other tests start and end theirs.
         let has_child =
-            |_| Waits::default().next().descendants.contains_key(&child.id().to_string());
+            |_| Waits::default().next().descendants.contains_key(&(child.id() as i32));
         let is_found = (0..100).any(has_child);
         child.kill().unwrap();
         child.wait().unwrap();

@@ -3,6 +3,9 @@
 use std::fs::read_to_string;
 use std::path::Path;
 
+use faultline_base::proc;
+use procfs::{Current, Meminfo, ProcessCGroup};
+
 use super::cpus::Waits;
 use crate::processes::kernel::cpu_time_with_children;
 
@@ -75,15 +78,15 @@ impl Meter {
 }
 
 fn free_memory() -> Option<u64> {
-    let host = number(Path::new("/proc/meminfo"), "MemAvailable:").map(|kib| kib * 1024);
-    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let groups = groups.lines().filter_map(|it| free_in_cgroup(Path::new("/sys/fs/cgroup"), it));
+    let host = Meminfo::current().ok().and_then(|memory| memory.mem_available);
+    let groups = proc::own_cgroups().into_iter();
+    let groups = groups.filter_map(|it| free_in_cgroup(Path::new("/sys/fs/cgroup"), &it));
     groups.chain(host).min()
 }
 
-/// Returns what the tightest limit leaves to the group in a line of `/proc/self/cgroup`.
-fn free_in_cgroup(root: &Path, line: &str) -> Option<u64> {
-    let (controller, group) = line.split_once(':')?.1.split_once(":/")?;
+/// Returns what the tightest limit leaves to a group.
+fn free_in_cgroup(root: &Path, group: &ProcessCGroup) -> Option<u64> {
+    let controller = &group.controllers.join(",");
     let names = CGROUPS.iter().find(|names| names.controller == controller)?;
     let free = |group: &Path| {
         let read =
@@ -93,7 +96,7 @@ fn free_in_cgroup(root: &Path, line: &str) -> Option<u64> {
         let limit = read(names.limit_file, "")?;
         Some(limit.saturating_sub(usage.saturating_sub(cache)))
     };
-    Path::new(group).ancestors().filter_map(free).min()
+    Path::new(group.pathname.strip_prefix('/')?).ancestors().filter_map(free).min()
 }
 
 /// Reads the number that follows a key at the start of a line.
@@ -105,6 +108,10 @@ fn number(file: &Path, key: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn group(path: &str) -> ProcessCGroup {
+        ProcessCGroup { hierarchy: 0, controllers: Vec::new(), pathname: path.into() }
+    }
 
     #[test]
     fn limit_of_a_parent_group_counts_and_its_cache_is_free() {
@@ -118,8 +125,8 @@ mod tests {
                 std::fs::write(group.join(format!("memory.{file}")), text).unwrap();
             }
         }
-        assert_eq!(free_in_cgroup(root.path(), "0::/ci/job"), Some(500));
-        assert_eq!(free_in_cgroup(root.path(), "0::/other"), None);
+        assert_eq!(free_in_cgroup(root.path(), &group("/ci/job")), Some(500));
+        assert_eq!(free_in_cgroup(root.path(), &group("/other")), None);
         assert!(Meter::default().read(root.path()).free.iter().all(|free| *free < u64::MAX));
     }
 }

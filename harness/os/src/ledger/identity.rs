@@ -3,10 +3,10 @@
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use faultline_base::proc;
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
@@ -35,14 +35,14 @@ pub struct ProcessIdentity {
 impl ProcessIdentity {
     /// Identifies the process that has this pid now.
     pub fn of(pid: u32) -> io::Result<Self> {
-        let (_, started) = stat(pid)?;
+        let started = proc::stat(pid)?.starttime;
         Ok(Self { pid, started, executable: executable(pid).unwrap_or_default() })
     }
 
     /// Whether the process still runs. A zombie does not.
     pub fn is_alive(&self) -> bool {
-        match stat(self.pid) {
-            Ok((state, started)) => state != 'Z' && started == self.started,
+        match proc::stat(self.pid) {
+            Ok(stat) => stat.state != 'Z' && stat.starttime == self.started,
             // If this process lacks descriptors or memory, assume that the other is alive.
             Err(error) => matches!(
                 Errno::from_io_error(&error),
@@ -107,12 +107,8 @@ impl RunMark {
 
     /// Whether the process carries this mark. Environments of other users cannot be read.
     pub(super) fn is_carried_by(&self, pid: u32) -> bool {
-        let Ok(environment) = fs::read(format!("/proc/{pid}/environ")) else { return false };
-        let has = |name: &str, value: &OsStr| {
-            let entry = [name.as_bytes(), b"=", value.as_bytes()].concat();
-            environment.split(|byte| *byte == 0).any(|found| found == entry)
-        };
-        self.environment().iter().all(|(name, value)| has(name, value))
+        let Some(found) = proc::process(pid).and_then(|it| it.environ().ok()) else { return false };
+        self.environment().iter().all(|(name, value)| found.get(OsStr::new(name)) == Some(value))
     }
 
     /// Ends every process that carries the mark, except this one, and returns how that went. Looks
@@ -137,9 +133,7 @@ impl RunMark {
     }
 
     fn processes(&self) -> Vec<ProcessIdentity> {
-        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        let others = pids.filter(|pid| *pid != std::process::id());
+        let others = proc::pids().into_iter().filter(|pid| *pid != std::process::id());
         let marked = others.filter(|pid| self.is_carried_by(*pid));
         marked.filter_map(|pid| ProcessIdentity::of(pid).ok()).collect()
     }
@@ -157,20 +151,42 @@ pub(super) fn random_id() -> io::Result<String> {
     Ok(fs::read_to_string("/proc/sys/kernel/random/uuid")?.trim().to_string())
 }
 
-/// Returns the state letter and the start time of a process.
-fn stat(pid: u32) -> io::Result<(char, u64)> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    // The name of the program stands in parentheses and may contain anything. The state is the
-    // third field, the start the 22nd.
-    let fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields).split_whitespace();
-    let fields: Vec<_> = fields.collect();
-    let state = fields.first().and_then(|state| state.chars().next());
-    let started = fields.get(19).and_then(|started| started.parse().ok());
-    state.zip(started).ok_or_else(|| io::ErrorKind::InvalidData.into())
-}
-
 /// Returns the path of a process's program, even if the file was replaced meanwhile.
 fn executable(pid: u32) -> Option<String> {
-    let path = fs::read_link(format!("/proc/{pid}/exe")).ok()?.display().to_string();
+    let path = proc::executable(pid)?.display().to_string();
     Some(path.trim_end_matches(" (deleted)").to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+    use std::os::unix::ffi::OsStrExt;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+    use crate::processes::kernel;
+
+    #[test]
+    fn process_is_found_paused_and_ended_whatever_its_name() {
+        let names: [&[u8]; 4] = ["хранилище.py".as_bytes(), b"\xff\xfe", b") Z 1 (", b"a\nState:\tT"];
+        for name in names.map(OsStr::from_bytes) {
+            let place = tempfile::tempdir().unwrap();
+            let directory = place.path().join(name);
+            fs::create_dir(&directory).unwrap();
+            std::os::unix::fs::symlink("/bin/sh", directory.join(name)).unwrap();
+            let mark = RunMark::new(random_id().unwrap(), &directory).unwrap();
+            let mut command = Command::new(directory.join(name));
+            command.args(["-c", "echo; read line"]).arg(name).envs(mark.environment());
+            let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+            child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+
+            let process = ProcessIdentity::of(child.id()).unwrap();
+            assert!(process.is_alive() && !kernel::is_stopped(child.id()), "{name:?}");
+            rustix::process::kill_process(Pid::from_child(&child), Signal::STOP).unwrap();
+            while !kernel::is_stopped(child.id()) {}
+            let ended = mark.end_processes();
+            assert!(matches!(&ended[..], [(only, Ok(()))] if *only == process), "{name:?}");
+            child.wait().unwrap();
+        }
+    }
 }

@@ -1,11 +1,7 @@
 //! Finds the program that has called this one.
 
-use std::fs;
-
-use super::kernel::stat;
-
-/// `PF_FORKNOEXEC`: the process has executed no program since its fork.
-const IS_ONLY_FORKED: u32 = 0x40;
+use faultline_base::proc;
+use procfs::process::StatFlags;
 
 /// Returns the pid of the nearest ancestor that is neither a subshell nor a wrapper, because those
 /// end with this process. None if it has exited, or is outside this PID namespace.
@@ -29,15 +25,15 @@ struct Process {
     pid: u32,
     parent: u32,
     session: u32,
-    flags: u32,
+    /// It has executed no program since its fork.
+    is_only_forked: bool,
 }
 
 impl Process {
     fn of(pid: u32) -> Option<Self> {
-        let fields = stat(pid)?;
-        // The fields count from the state, which follows the program's name (proc_pid_stat(5)).
-        let field = |index: usize| fields.get(index)?.parse().ok();
-        Some(Self { pid, parent: field(1)?, session: field(3)?, flags: field(6)? })
+        let stat = proc::stat(pid).ok()?;
+        let is_only_forked = stat.flags & StatFlags::PF_FORKNOEXEC.bits() != 0;
+        Some(Self { pid, parent: stat.ppid as u32, session: stat.session as u32, is_only_forked })
     }
 
     /// Returns the parent, unless it has only adopted this process. A process inherits its session
@@ -51,7 +47,7 @@ impl Process {
     /// As in `$(faultline … | jq)`. The fork of any other program may be a worker that runs tests.
     fn is_subshell(&self) -> bool {
         self.is_shell()
-            && self.flags & IS_ONLY_FORKED != 0
+            && self.is_only_forked
             && self.parent().is_some_and(|parent| parent.command_line() == self.command_line())
     }
 
@@ -63,12 +59,12 @@ impl Process {
     }
 
     fn is_shell(&self) -> bool {
-        let program = fs::read_link(format!("/proc/{}/exe", self.pid)).unwrap_or_default();
+        let program = proc::executable(self.pid).unwrap_or_default();
         program.to_string_lossy().ends_with("sh") || program.ends_with("busybox")
     }
 
     fn command_line(&self) -> Vec<u8> {
-        fs::read(format!("/proc/{}/cmdline", self.pid)).unwrap_or_default()
+        proc::command_line(self.pid)
     }
 }
 

@@ -6,6 +6,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use faultline_base::proc;
+use procfs::process::{Limit, LimitValue, Limits, Status};
 use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process_group};
 
 use super::family::{Family, signal_each};
@@ -55,52 +57,33 @@ pub(crate) fn children(pid: u32) -> Vec<u32> {
     if !*HAS_LISTS {
         return scan_for_children(pid);
     }
-    let lists: Vec<_> = of_threads(pid, "children").collect();
-    lists.iter().flat_map(|list| list.split_whitespace().flat_map(str::parse)).collect()
+    let threads = proc::process(pid).and_then(|process| process.tasks().ok());
+    let lists = threads.into_iter().flatten().flatten().flat_map(|thread| thread.children());
+    lists.flatten().collect()
 }
 
 /// Returns the children of a process, oldest first, on a kernel without `CONFIG_PROC_CHILDREN`.
 fn scan_for_children(parent: u32) -> Vec<u32> {
-    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    let children = entries.filter_map(|entry| {
-        let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
-        let stat = std::fs::read(entry.path().join("stat")).ok()?;
-        let stat = String::from_utf8_lossy(&stat);
-        let (_, after_name) = stat.rsplit_once(')')?;
-        let fields: Vec<_> = after_name.split_whitespace().collect();
-        let number = |at: usize| fields.get(at)?.parse::<u64>().ok();
-        let its_parent = number(1)?;
-        let start_time = number(19)?;
-        (its_parent == u64::from(parent)).then_some((start_time, pid))
-    });
-    BTreeSet::from_iter(children).into_iter().map(|(_, pid)| pid).collect()
-}
-
-/// Reads a file in `/proc` of each thread of a process.
-fn of_threads(pid: u32, file: &str) -> impl Iterator<Item = String> {
-    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
-    let texts = threads.filter_map(move |thread| std::fs::read(thread.path().join(file)).ok());
-    texts.map(|text| String::from_utf8_lossy(&text).into_owned())
+    let all = proc::pids().into_iter().flat_map(proc::stat);
+    let mut children = Vec::from_iter(all.filter(|stat| stat.ppid as u32 == parent));
+    children.sort_by_key(|stat| (stat.starttime, stat.pid));
+    children.iter().map(|stat| stat.pid as u32).collect()
 }
 
 /// Whether no thread of a process can run before it is resumed.
 pub fn is_stopped(pid: u32) -> bool {
-    let threads: Vec<_> = of_threads(pid, "status").collect();
-    let field = |status: &str, name: &str| {
-        let value = status.lines().find_map(|line| line.strip_prefix(name));
-        value.unwrap_or_default().trim().to_string()
-    };
-    let is_in = |status: &str, states: &[char]| field(status, "State:").starts_with(states);
-    let is_stopping = threads.iter().any(|status| {
-        let pending = u64::from_str_radix(&field(status, "ShdPnd:"), 16).unwrap_or_default();
-        let has_pending_stop = pending & (1 << (Signal::STOP.as_raw() - 1)) != 0;
-        is_in(status, &['T']) || has_pending_stop
-    });
+    let threads = Vec::from_iter(proc::threads(pid).into_iter().flat_map(proc::status));
+    let is_stopping = threads.iter().any(|it| it.state.starts_with('T') || has_pending_stop(it));
 
     // The states are stopped (T), traced (t), zombie (Z), dead (X) and uninterruptible (D).
     // A thread that waits for a disk, or for its child after `vfork`, stops when that is over.
     let halted_states: &[char] = if is_stopping { &['T', 't', 'Z', 'X', 'D'] } else { &['Z', 'X'] };
-    threads.iter().all(|status| is_in(status, halted_states))
+    threads.iter().all(|thread| thread.state.starts_with(halted_states))
+}
+
+/// Whether SIGSTOP waits to be delivered to a thread, or to its whole process.
+pub(crate) fn has_pending_stop(thread: &Status) -> bool {
+    (thread.sigpnd | thread.shdpnd) & (1 << (Signal::STOP.as_raw() - 1)) != 0
 }
 
 /// Returns the files to which a process has redirected its output or its errors.
@@ -124,32 +107,23 @@ pub(super) fn raw(pid: u32) -> Option<Pid> {
 
 /// Returns the state letter of `/proc/<pid>/stat`: `R`, `S`, `T`…
 pub fn state(pid: u32) -> Option<char> {
-    stat(pid)?.first()?.chars().next()
+    Some(proc::stat(pid).ok()?.state)
 }
 
 /// Returns the CPU time that all threads of a process have used.
 pub fn cpu_time(pid: u32) -> Option<Duration> {
-    cpu_times(pid, 2)
+    let stat = proc::stat(pid).ok()?;
+    Some(from_ticks(stat.utime + stat.stime))
 }
 
 /// Returns the CPU time of a process together with that of the children that it has reaped.
 pub(crate) fn cpu_time_with_children(pid: u32) -> Option<Duration> {
-    cpu_times(pid, 4)
+    let stat = proc::stat(pid).ok()?;
+    Some(from_ticks((stat.utime + stat.stime).saturating_add_signed(stat.cutime + stat.cstime)))
 }
 
-/// Adds up so many of `utime`, `stime`, `cutime` and `cstime` (proc_pid_stat(5)).
-fn cpu_times(pid: u32, count: usize) -> Option<Duration> {
-    let fields = stat(pid)?;
-    let times = fields.get(11..11 + count)?.iter().map(|ticks| ticks.parse::<u64>().ok());
-    let ticks = times.sum::<Option<u64>>()?;
-    Some(Duration::from_secs_f64(ticks as f64 / rustix::param::clock_ticks_per_second() as f64))
-}
-
-/// Returns the fields of `/proc/<pid>/stat` after the program name, which is in parentheses and may
-/// contain anything.
-pub(super) fn stat(pid: u32) -> Option<Vec<String>> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    Some(stat.rsplit_once(')')?.1.split_whitespace().map(str::to_string).collect())
+fn from_ticks(ticks: u64) -> Duration {
+    Duration::from_secs_f64(ticks as f64 / procfs::ticks_per_second() as f64)
 }
 
 /// Waits until the kernel shows a process in a state.
@@ -168,15 +142,9 @@ pub async fn wait_for_state(
     bail!("the kernel does not show process {pid} {name}")
 }
 
-/// Returns the soft limit of file descriptors from `/proc/<pid>/limits`.
+/// Returns the soft limit of file descriptors.
 pub fn open_files_limit(pid: u32) -> anyhow::Result<u64> {
-    let limits = std::fs::read_to_string(format!("/proc/{pid}/limits"))?;
-    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
-    match line.and_then(|line| line.split_whitespace().next()) {
-        Some("unlimited") => Ok(u64::MAX),
-        Some(number) => number.parse().context("the limit is not a number"),
-        None => bail!("the kernel does not report the limit"),
-    }
+    Ok(finite(open_files_limits(pid)?.soft_limit).unwrap_or(u64::MAX))
 }
 
 /// Sets the soft limit of file descriptors of a process. The hard limit stays, so that an ordinary
@@ -184,13 +152,21 @@ pub fn open_files_limit(pid: u32) -> anyhow::Result<u64> {
 pub fn limit_open_files(pid: u32, files: u64) -> anyhow::Result<()> {
     let process = raw(pid).context("no such process")?;
     // `prlimit` sets both limits, so the hard limit is set to its current value.
-    let limits = std::fs::read_to_string(format!("/proc/{pid}/limits"))?;
-    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
-    let hard =
-        line.and_then(|line| line.split_whitespace().nth(1)).and_then(|hard| hard.parse().ok());
+    let hard = finite(open_files_limits(pid)?.hard_limit);
     let new = Rlimit { current: Some(files.min(hard.unwrap_or(u64::MAX))), maximum: hard };
     rustix::process::prlimit(Some(process), Resource::Nofile, new).context("prlimit")?;
     Ok(())
+}
+
+fn open_files_limits(pid: u32) -> std::io::Result<Limit> {
+    Ok(proc::read::<Limits>(pid, "limits")?.max_open_files)
+}
+
+fn finite(limit: LimitValue) -> Option<u64> {
+    match limit {
+        LimitValue::Value(limit) => Some(limit),
+        LimitValue::Unlimited => None,
+    }
 }
 
 /// Whether a process runs this program, itself or through an interpreter.
@@ -199,9 +175,9 @@ pub fn runs(pid: u32, program: &Path) -> bool {
         std::fs::canonicalize(path)
             .is_ok_and(|path| std::fs::canonicalize(program).is_ok_and(|program| path == program))
     };
-    let command = std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+    let command = proc::command_line(pid);
     let mut words = command.split(|byte| *byte == 0);
-    std::fs::read_link(format!("/proc/{pid}/exe")).is_ok_and(|exe| same(&exe))
+    proc::executable(pid).is_some_and(|exe| same(&exe))
         || words.any(|word| word == program.as_os_str().as_encoded_bytes())
 }
 
@@ -227,10 +203,7 @@ mod tests {
         let script = "setsid sleep 61 & wait";
         let mut server =
             std::process::Command::new("sh").args(["-c", script]).process_group(0).spawn().unwrap();
-        let is_worker = |pid: &u32| {
-            let command = std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-            command.starts_with(b"sleep")
-        };
+        let is_worker = |pid: &u32| proc::command_line(*pid).starts_with(b"sleep");
         let worker = loop {
             if let Some(worker) = descendants(server.id()).into_iter().find(is_worker) {
                 break worker;

@@ -1,13 +1,14 @@
 //! TCP sockets and their processes, as `/proc` lists them.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
-use std::path::Path;
+use std::net::SocketAddr;
+
+use faultline_base::proc;
+use procfs::net::{TcpNetEntry, TcpState};
+use procfs::process::{FDTarget, Process};
 
 use super::kernel::{descendants, trees};
 
-/// The state of a listening socket.
-const LISTEN: &str = "0A";
 /// The most sockets whose addresses are remembered.
 const KNOWN_MAX: usize = 100_000;
 
@@ -38,14 +39,11 @@ impl SocketOwners {
     }
 
     fn process_has(&mut self, pid: u32, local: SocketAddr) -> bool {
-        let Ok(descriptors) = std::fs::read_dir(format!("/proc/{pid}/fd")) else { return false };
-        for descriptor in descriptors.flatten().map(|it| it.path()) {
-            let Some(inode) = socket_inode(&descriptor) else { continue };
-            if !self.known.contains_key(&inode)
-                && let Some(table) = table_of(&descriptor)
-            {
-                let sockets = TcpSocket::listed_in(&format!("/proc/{pid}/net/{table}"));
-                self.known.extend(sockets.into_iter().map(|it| (it.inode, it.local)));
+        let Some(process) = proc::process(pid) else { return false };
+        for (descriptor, inode) in open_sockets(&process) {
+            if !self.known.contains_key(&inode) {
+                let sockets = table_of(&process, descriptor).into_iter().map(TcpSocket::from);
+                self.known.extend(sockets.map(|it| (it.inode, it.local)));
             }
             if self.known.get(&inode) == Some(&local) {
                 return true;
@@ -55,69 +53,58 @@ impl SocketOwners {
     }
 }
 
-/// Reads the link `socket:[INODE]` of a file descriptor.
-fn socket_inode(descriptor: &Path) -> Option<u64> {
-    let target = descriptor.read_link().ok()?;
-    target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+/// Returns the descriptor and the inode of each socket of a process.
+fn open_sockets(process: &Process) -> impl Iterator<Item = (i32, u64)> + use<> {
+    process.fd().into_iter().flatten().flatten().filter_map(|file| match file.target {
+        FDTarget::Socket(inode) => Some((file.fd, inode)),
+        _ => None,
+    })
 }
 
-/// Returns the table in which a socket is listed, unless it has another protocol than TCP.
-fn table_of(descriptor: &Path) -> Option<&'static str> {
+/// Returns the table in which a socket is listed, or nothing if it has another protocol than TCP.
+fn table_of(process: &Process, descriptor: i32) -> Vec<TcpNetEntry> {
+    let socket = format!("/proc/{}/fd/{descriptor}", process.pid);
     let mut protocol = [0; 32];
-    let length =
-        rustix::fs::getxattr(descriptor, "system.sockprotoname", &mut protocol[..]).ok()?;
-    match &protocol[..length] {
-        b"TCP\0" => Some("tcp"),
-        b"TCPv6\0" => Some("tcp6"),
-        _ => None,
+    let length = rustix::fs::getxattr(socket, "system.sockprotoname", &mut protocol[..]);
+    match &protocol[..length.unwrap_or(0)] {
+        b"TCP\0" => process.tcp().unwrap_or_default(),
+        b"TCPv6\0" => process.tcp6().unwrap_or_default(),
+        _ => Vec::new(),
     }
 }
 
 impl TcpSocket {
     /// Lists those of this network namespace.
     pub fn all() -> Vec<Self> {
-        ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().flat_map(Self::listed_in).collect()
-    }
-
-    fn listed_in(table: &str) -> Vec<Self> {
-        std::fs::read_to_string(table).unwrap_or_default().lines().filter_map(Self::parse).collect()
+        let tables = [procfs::net::tcp(), procfs::net::tcp6()];
+        tables.into_iter().flatten().flatten().map(Self::from).collect()
     }
 
     /// Whether a process below this one has it open. Those of another user may be unreadable.
     pub fn belongs_to_descendant(&self) -> bool {
-        let descriptors = |pid| std::fs::read_dir(format!("/proc/{pid}/fd")).ok();
-        let all = descendants(std::process::id()).into_iter().filter_map(descriptors).flatten();
-        all.flatten().any(|it| socket_inode(&it.path()) == Some(self.inode))
+        let processes = descendants(std::process::id()).into_iter().filter_map(proc::process);
+        processes.flat_map(|it| open_sockets(&it)).any(|(_, inode)| inode == self.inode)
     }
 
     pub fn is_still_open(&self) -> bool {
         Self::all().iter().any(|it| it.inode == self.inode)
     }
+}
 
-    fn parse(line: &str) -> Option<Self> {
-        let fields = Vec::from_iter(line.split_ascii_whitespace());
-        let [_, local, remote, state, _, _, _, _, _, inode, ..] = fields[..] else { return None };
-        Some(Self {
-            local: parse_address(local)?,
-            remote: parse_address(remote)?,
-            is_listening: state == LISTEN,
-            inode: inode.parse().ok()?,
-        })
+impl From<TcpNetEntry> for TcpSocket {
+    fn from(entry: TcpNetEntry) -> Self {
+        Self {
+            local: canonical(entry.local_address),
+            remote: canonical(entry.remote_address),
+            is_listening: entry.state == TcpState::Listen,
+            inode: entry.inode,
+        }
     }
 }
 
-/// Parses `0100007F:18EB`, whose 32-bit words are in host order.
-fn parse_address(text: &str) -> Option<SocketAddr> {
-    let (address, port) = text.split_once(':')?;
-    let words = (0..address.len())
-        .step_by(8)
-        .map(|at| u32::from_str_radix(address.get(at..at + 8)?, 16).ok());
-    let bytes = Vec::from_iter(words.flatten().flat_map(u32::to_ne_bytes));
-    let ip = match bytes.first_chunk::<16>() {
-        Some(bytes) => IpAddr::from(*bytes).to_canonical(),
-        None => IpAddr::from(*bytes.first_chunk::<4>()?),
-    };
-    Some((ip, u16::from_str_radix(port, 16).ok()?).into())
+/// A socket of IPv6 accepts IPv4 too, and shows such an address in a form of its own.
+fn canonical(address: SocketAddr) -> SocketAddr {
+    SocketAddr::new(address.ip().to_canonical(), address.port())
 }
 
 #[cfg(test)]

@@ -1,21 +1,23 @@
 //! How many more processes can start. For the kernel's limits, each thread is one.
 
-use std::fs::{self, DirEntry, read_to_string};
+use std::fs::{self, read_to_string};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use faultline_base::proc;
+use procfs::{Current, LoadAverage, ProcessCGroup};
 use rustix::process::{Pid, Resource, getrlimit, getuid, test_kill_process};
 
 /// Returns how many can start, if they are fewer than `wanted`.
 pub(super) fn left_below(wanted: u64) -> Option<u64> {
-    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let groups = groups.lines().filter_map(|it| left_in_cgroup(Path::new("/sys/fs/cgroup"), it));
+    let groups = proc::own_cgroups().into_iter();
+    let groups = groups.filter_map(|it| left_in_cgroup(Path::new("/sys/fs/cgroup"), &it));
     groups.chain(left_to_user(wanted)).min().filter(|left| *left < wanted)
 }
 
-/// Returns what the tightest limit leaves to the group in a line of `/proc/self/cgroup`.
-fn left_in_cgroup(root: &Path, line: &str) -> Option<u64> {
-    let (controller, group) = line.split_once(':')?.1.split_once(":/")?;
+/// Returns what the tightest limit leaves to a group.
+fn left_in_cgroup(root: &Path, group: &ProcessCGroup) -> Option<u64> {
+    let controller = &*group.controllers.join(",");
     // Version 2 names no controller.
     if !matches!(controller, "" | "pids") {
         return None;
@@ -25,7 +27,7 @@ fn left_in_cgroup(root: &Path, line: &str) -> Option<u64> {
         let read = |file| read_to_string(directory.join(file)).ok()?.trim().parse::<u64>().ok();
         Some(read("pids.max")?.saturating_sub(read("pids.current")?))
     };
-    Path::new(group).ancestors().filter_map(left).min()
+    Path::new(group.pathname.strip_prefix('/')?).ancestors().filter_map(left).min()
 }
 
 /// Returns what `ulimit -u` leaves. Counting is slow, so it is skipped if enough must be left.
@@ -34,21 +36,19 @@ fn left_to_user(wanted: u64) -> Option<u64> {
     if getuid().is_root() || threads_of_host()? + wanted <= limit {
         return None;
     }
-    let used = fs::read_dir("/proc").ok()?.flatten().filter_map(|it| own_threads(&it)).sum();
+    let used = proc::pids().into_iter().filter_map(own_threads).sum();
     Some(limit.saturating_sub(used))
 }
 
 fn threads_of_host() -> Option<u64> {
-    let load = read_to_string("/proc/loadavg").ok()?;
-    load.split_once('/')?.1.split(' ').next()?.parse().ok()
+    Some(LoadAverage::current().ok()?.max.into())
 }
 
 /// Returns the number of threads of a process, if it is this user's.
-fn own_threads(process: &DirEntry) -> Option<u64> {
-    let pid = Pid::from_raw(process.file_name().to_str()?.parse().ok()?)?;
+fn own_threads(pid: u32) -> Option<u64> {
     // In a user namespace all other users appear as `nobody`, who may be this one.
-    test_kill_process(pid).ok()?;
-    let tasks = process.path().join("task").metadata().ok()?;
+    test_kill_process(Pid::from_raw(pid as i32)?).ok()?;
+    let tasks = fs::metadata(format!("/proc/{pid}/task")).ok()?;
     if tasks.uid() != getuid().as_raw() {
         return None;
     }
@@ -60,6 +60,10 @@ fn own_threads(process: &DirEntry) -> Option<u64> {
 mod tests {
     use super::*;
 
+    fn group(path: &str) -> ProcessCGroup {
+        ProcessCGroup { hierarchy: 0, controllers: Vec::new(), pathname: path.into() }
+    }
+
     #[test]
     fn limit_of_a_parent_group_counts() {
         let root = tempfile::tempdir().unwrap();
@@ -69,7 +73,7 @@ mod tests {
             fs::write(group.join("pids.max"), limit).unwrap();
             fs::write(group.join("pids.current"), "70\n").unwrap();
         }
-        assert_eq!(left_in_cgroup(root.path(), "0::/ci/job"), Some(30));
-        assert_eq!(left_in_cgroup(root.path(), "0::/other"), None);
+        assert_eq!(left_in_cgroup(root.path(), &group("/ci/job")), Some(30));
+        assert_eq!(left_in_cgroup(root.path(), &group("/other")), None);
     }
 }

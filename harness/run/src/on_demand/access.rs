@@ -7,9 +7,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use faultline_base::proc;
 use faultline_os::container::{Bind, Container, resolve};
 use faultline_os::spawner::Spawner;
 use faultline_systems::Program;
+use procfs::process::MMPermissions;
 
 use super::socket::{SOCKET, SOCKET_VARIABLE};
 
@@ -109,10 +111,9 @@ fn command_in_image(program: &Path, libraries: &BTreeSet<PathBuf>) -> String {
 
 /// Lists the shared libraries of this process.
 fn libraries() -> io::Result<BTreeSet<PathBuf>> {
-    let maps = String::from_utf8_lossy(&fs::read("/proc/self/maps")?).into_owned();
-    // Each executable mapping is a line that ends with the path of its file.
-    let code = maps.lines().filter(|line| line.contains(" r-xp "));
-    let files = code.filter_map(|line| Some(PathBuf::from(&line[line.find('/')?..])));
+    let own = std::process::id();
+    let code = proc::maps(own)?.into_iter().filter(|map| map.perms.contains(MMPermissions::EXECUTE));
+    let files = code.filter_map(|map| proc::mapped_file(own, &map));
     Ok(files.filter(|file| file_name(file).contains(".so")).collect())
 }
 

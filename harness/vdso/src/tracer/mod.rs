@@ -13,6 +13,7 @@ use std::io;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
+use faultline_base::proc;
 use rustix::process::Pid;
 
 use self::skew::Skews;
@@ -236,7 +237,7 @@ impl Tracer {
         if let Some(thread) = self.threads.get(&id.as_raw_pid()) {
             return Some(thread.process);
         }
-        let process = ptrace::status(id, "Tgid:")?;
+        let process = ptrace::status(id)?.tgid as u32;
         let slot = self.free_slots.pop().unwrap_or(self.threads.len() as u64);
         let thread = Thread { id, process, slot, is_held: false, times: Times::default() };
         self.threads.insert(id.as_raw_pid(), thread);
@@ -358,9 +359,8 @@ impl Tracer {
     /// Interrupts the threads of a process that are not known yet. Returns whether there were any.
     fn seize(&mut self, pid: u32) -> io::Result<bool> {
         let mut found = false;
-        for entry in std::fs::read_dir(format!("/proc/{pid}/task")).map_err(|_| ended())? {
-            let name = entry?.file_name();
-            let id = name.to_str().and_then(|name| name.parse().ok()).and_then(Pid::from_raw);
+        for thread in proc::process(pid).and_then(|it| it.tasks().ok()).ok_or_else(ended)? {
+            let id = Pid::from_raw(thread.map_err(|_| ended())?.tid);
             let Some(id) = id.filter(|id| !self.threads.contains_key(&id.as_raw_pid())) else {
                 continue;
             };
@@ -419,15 +419,11 @@ fn has_ended(error: &io::Error) -> bool {
 
 /// Whether a thread is neither ending nor a worker of io_uring, which never leaves the kernel.
 fn runs_program(thread: Pid) -> bool {
-    let stat = std::fs::read(format!("/proc/{thread}/stat")).unwrap_or_default();
-    let stat = String::from_utf8_lossy(&stat);
-    // The flags are the seventh field after the name, which may itself contain `)`.
-    let flags = stat.rsplit_once(')').and_then(|(_, rest)| rest.split_whitespace().nth(6));
-    let flags = flags.and_then(|flags| flags.parse::<u32>().ok());
-    flags.is_some_and(|flags| flags & (libc::PF_EXITING | libc::PF_IO_WORKER) as u32 == 0)
+    let stat = proc::stat(thread.as_raw_pid() as u32);
+    stat.is_ok_and(|stat| stat.flags & (libc::PF_EXITING | libc::PF_IO_WORKER) as u32 == 0)
 }
 
 /// Whether the calling thread traces a thread.
 fn is_traced(thread: Pid) -> bool {
-    ptrace::status(thread, "TracerPid:") == Some(rustix::thread::gettid().as_raw_pid() as u32)
+    ptrace::status(thread).is_some_and(|it| it.tracerpid == rustix::thread::gettid().as_raw_pid())
 }

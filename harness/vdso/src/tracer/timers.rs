@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use faultline_base::proc;
+use procfs::process::{FDTarget, MMapPath};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec, timerfd_gettime, timerfd_settime};
@@ -11,13 +13,12 @@ use super::Unsupported;
 use super::skew::{Deadline, Skews};
 use crate::calls::ABSOLUTE;
 use crate::control::{Clock, base, nanoseconds, timespec};
-use crate::image::maps;
 
 /// How far a timer that cannot be set again may be off without a report. Scheduling does as much.
 const TOLERANCE_NS: u64 = 10_000_000;
 
-/// The offset at which the submissions of an io_uring are mapped, as `maps` shows it.
-const SUBMISSIONS: &str = " 10000000 ";
+/// The offset at which the submissions of an io_uring are mapped.
+const SUBMISSIONS: u64 = 0x1000_0000;
 const CANCEL_ON_SET: u32 = libc::TFD_TIMER_CANCEL_ON_SET as u32;
 
 #[derive(Default)]
@@ -137,8 +138,9 @@ impl TimerId {
 /// Whether a process has an io_uring. Its absolute timeouts need no system call, so they can be
 /// neither converted nor seen.
 pub(super) fn has_ring(process: u32) -> bool {
-    let maps = maps(process).unwrap_or_default();
-    maps.lines().any(|line| line.ends_with("[io_uring]") && line.contains(SUBMISSIONS))
+    let ring = MMapPath::Path("anon_inode:[io_uring]".into());
+    let mut maps = proc::maps(process).into_iter().flatten();
+    maps.any(|map| map.pathname == ring && map.offset == SUBMISSIONS)
 }
 
 /// Whether a process has asked to be notified when the wall clock is set.
@@ -148,12 +150,10 @@ pub(super) fn awaits_jump(process: u32) -> bool {
 }
 
 fn timerfds(process: u32) -> impl Iterator<Item = TimerId> {
-    let files = std::fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
-    files.filter_map(move |file| {
-        let is_timer = std::fs::read_link(file.path()).ok()?.as_os_str() == "anon_inode:[timerfd]";
-        let number = file.file_name().to_str()?.parse().ok()?;
-        is_timer.then_some(TimerId { process, is_file: true, number })
-    })
+    let files = proc::process(process).and_then(|it| it.fd().ok()).into_iter().flatten().flatten();
+    files
+        .filter(|file| matches!(&file.target, FDTarget::AnonInode(kind) if kind == "[timerfd]"))
+        .map(move |file| TimerId { process, is_file: true, number: file.fd })
 }
 
 fn flags(description: &str) -> Option<u32> {

@@ -306,7 +306,7 @@ impl FileCalls {
         let in_volume = |bind: &Bind| Some(bind.source.join(path.strip_prefix(&bind.target).ok()?));
         let on_host = self.volumes().iter().find_map(in_volume);
         let path = on_host.as_deref().unwrap_or(path);
-        path.strip_prefix(&self.data).ok()?.to_str().map(str::to_string)
+        Some(path.strip_prefix(&self.data).ok()?.to_string_lossy().into())
     }
 
     fn rules(&self) -> MutexGuard<'_, Rules> {

@@ -9,9 +9,13 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::FileExt;
 use std::path::{Component, Path, PathBuf};
 
+use faultline_base::proc;
+use procfs::process::{MMPermissions, MemoryMap};
 use rustix::fs::OFlags;
 use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 use seccomp::{Call, Notification};
+
+use crate::processes::kernel::has_pending_stop;
 
 /// The longest path of the kernel (`PATH_MAX`).
 const PATH_BYTES_MAX: usize = 4096;
@@ -123,8 +127,7 @@ pub(super) fn file(held: &Notification, descriptor: u64) -> io::Result<File> {
 
 /// Returns the id of the process that made a call.
 pub(super) fn id(held: &Notification) -> io::Result<u32> {
-    let id = status(held.thread, "Tgid:").and_then(|pid| pid.parse().ok());
-    Ok(id.ok_or(io::ErrorKind::NotFound)?)
+    Ok(proc::status(held.thread)?.tgid as u32)
 }
 
 /// Returns the position and the flags of the descriptor that is the first argument of a call.
@@ -143,8 +146,8 @@ pub(super) fn position_and_flags(held: &Notification) -> io::Result<(u64, OFlags
 
 /// Returns the files that a process can write to without a system call, through shared mappings.
 pub(super) fn mapped(pid: u32) -> Vec<PathBuf> {
-    let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).unwrap_or_default();
-    let mut files: Vec<_> = maps.lines().filter_map(written_through).collect();
+    let maps = proc::maps(pid).into_iter().flatten();
+    let mut files = Vec::from_iter(maps.filter_map(|map| written_through(pid, &map)));
     files.sort();
     files.dedup();
     files
@@ -152,28 +155,16 @@ pub(super) fn mapped(pid: u32) -> Vec<PathBuf> {
 
 /// Returns the file that a process writes to through its memory at an address.
 fn mapped_at(pid: u32, address: u64) -> Option<PathBuf> {
-    let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).ok()?;
-    let is_there = |line: &&str| {
-        let range = line.split(' ').next().and_then(|range| range.split_once('-'));
-        let Some((from, to)) = range else { return false };
-        hexadecimal(from).is_some_and(|from| from <= address)
-            && hexadecimal(to).is_some_and(|to| address < to)
-    };
-    maps.lines().find(is_there).and_then(written_through)
+    let maps = proc::maps(pid).ok()?;
+    written_through(pid, maps.iter().find(|map| (map.address.0..map.address.1).contains(&address))?)
 }
 
-fn hexadecimal(number: &str) -> Option<u64> {
-    u64::from_str_radix(number, 16).ok()
-}
-
-/// Returns the file of a line of `maps`, if writes to that memory reach it.
-fn written_through(line: &str) -> Option<PathBuf> {
-    // The permissions are like `rw-s`, where `s` means shared.
-    let is_writable = matches!(line.split(' ').nth(1)?.as_bytes(), [_, b'w', _, b's']);
-    if !is_writable {
+/// Returns the file of a mapping, if writes to that memory reach it.
+fn written_through(pid: u32, map: &MemoryMap) -> Option<PathBuf> {
+    if !map.perms.contains(MMPermissions::WRITE | MMPermissions::SHARED) {
         return None;
     }
-    Some(PathBuf::from(&line[line.find('/')?..]))
+    proc::mapped_file(pid, map)
 }
 
 /// Whether a program waits for the effect of a call. An `msync` without `MS_SYNC` has none.
@@ -184,11 +175,7 @@ pub(super) fn is_waited_for(held: &Notification) -> bool {
 
 /// Whether a thread has been signalled to stop, and will as soon as its call returns.
 pub(super) fn is_to_stop(thread: u32) -> bool {
-    /// The bit of SIGSTOP, which is signal 19, in a set of signals.
-    const STOP: u64 = 1 << (19 - 1);
-    let pending = |field| status(thread, field).and_then(|set| u64::from_str_radix(&set, 16).ok());
-    // A signal may be pending for the thread or for its whole process.
-    ["SigPnd:", "ShdPnd:"].into_iter().filter_map(pending).any(|set| set & STOP != 0)
+    proc::status(thread).is_ok_and(|status| has_pending_stop(&status))
 }
 
 /// Whether a thread may be in the call with this number. The kernel names the call only of a thread
@@ -201,12 +188,6 @@ pub(super) fn may_be_in_call(thread: u32, number: i64) -> bool {
 
 /// Whether a thread has stopped. None if it has gone.
 pub(super) fn is_stopped(thread: u32) -> Option<bool> {
-    Some(status(thread, "State:")?.starts_with(['T', 't']))
+    Some(proc::status(thread).ok()?.state.starts_with(['T', 't']))
 }
 
-/// Returns a field of `/proc/<thread>/status`.
-fn status(thread: u32, field: &str) -> Option<String> {
-    let status = std::fs::read_to_string(format!("/proc/{thread}/status")).ok()?;
-    let value = status.lines().find_map(|line| line.strip_prefix(field))?;
-    Some(value.trim().to_string())
-}

@@ -1,5 +1,7 @@
 //! Real programs whose file operations are disturbed.
 
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -166,6 +168,23 @@ fn every_call_that_makes_data_durable_is_an_fsync() {
     assert_eq!((counts.disturbed, counts.files["old"], counts.files["**"]), (3, 1, 2));
     let (_, counts) = disturb(r#""files":"new","on":"fsync","delay":"1ms""#);
     assert_eq!(counts.disturbed, 2, "a sync of all files concerns each of them: {counts:?}");
+}
+
+#[test]
+fn names_that_are_not_text_hide_no_operation() {
+    if !installed("libc.a") {
+        return;
+    }
+    let place = Place::new();
+    let name = OsStr::from_bytes(b"a) (b\n\xd1 \xff ");
+    let program = place.dir.path().join(name);
+    std::fs::rename(place.compile(SYNCING), &program).unwrap();
+    let fault = r#"{"node":"n1","files":"a*","on":"fsync","error":"EIO"}"#;
+    place.calls.begin("f1", &serde_json::from_str(fault).unwrap(), 7);
+    let mut command = Command::new(program);
+    command.arg(place.data("").join(name));
+    let printed = String::from_utf8(place.run(command).stdout).unwrap();
+    assert!(printed.contains("msync Input/output error"), "{printed}");
 }
 
 #[test]

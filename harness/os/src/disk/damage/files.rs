@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use faultline_spec::workload::FilePattern;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
+use walkdir::WalkDir;
 
 /// The most entries of a data directory that are looked at.
 const ENTRIES_MAX: usize = 100_000;
@@ -28,38 +29,27 @@ impl DataFiles {
         Ok(Self { path: path.to_path_buf(), directory })
     }
 
-    /// Returns the paths of the regular files that match a pattern, sorted. Files whose names are
-    /// not UTF-8 are left out.
-    pub(super) fn matching(&self, pattern: &str) -> anyhow::Result<Vec<String>> {
+    /// Returns the paths of the regular files that match a pattern, sorted.
+    pub(super) fn matching(&self, pattern: &str) -> anyhow::Result<Vec<PathBuf>> {
         let pattern = FilePattern::new(pattern)?;
         let mut found = Vec::new();
-        let mut seen = 0;
-        let mut directories = vec![PathBuf::new()];
-        while let Some(directory) = directories.pop() {
-            for entry in std::fs::read_dir(self.path.join(&directory))? {
-                let entry = entry?;
-                seen += 1;
-                ensure!(seen <= ENTRIES_MAX, "there are more than {ENTRIES_MAX} files");
-                // The type is that of the entry itself: a link is neither file nor directory.
-                let kind = entry.file_type()?;
-                let path = directory.join(entry.file_name());
-                if kind.is_dir() {
-                    directories.push(path);
-                } else if kind.is_file()
-                    && let Some(path) = path.to_str()
-                    && pattern.matches(path)
-                {
-                    found.push(path.to_string());
-                }
+        for (seen, entry) in WalkDir::new(&self.path).min_depth(1).into_iter().enumerate() {
+            ensure!(seen < ENTRIES_MAX, "there are more than {ENTRIES_MAX} files");
+            let entry = entry?;
+            let path = entry.relative_path();
+            // The type is that of the entry itself: a link is no file.
+            if entry.file_type().is_file() && pattern.matches(&path.to_string_lossy()) {
+                found.push(path.to_path_buf());
             }
         }
-        found.sort();
+        // A seed chooses by position, so the order is that of the bytes, not of the components.
+        found.sort_by(|a, b| a.as_os_str().cmp(b.as_os_str()));
         Ok(found)
     }
 
     /// Opens a file for reading and writing. Fails if a link is on the way, or if the file has
     /// another name, which may be outside.
-    pub(super) fn file(&self, path: &str) -> io::Result<File> {
+    pub(super) fn file(&self, path: &Path) -> io::Result<File> {
         let flags = OFlags::RDWR | OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::NONBLOCK;
         let within = ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS;
         let file = File::from(openat2(&self.directory, path, flags, Mode::empty(), within)?);

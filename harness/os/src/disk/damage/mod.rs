@@ -7,7 +7,7 @@ mod change;
 mod files;
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use faultline_base::random::Random;
@@ -52,14 +52,14 @@ pub fn damage(
     let matched = matching.len();
     let mut files = Vec::new();
     for path in choose_files(matching, fault, random) {
-        let file = data.file(&path).with_context(|| format!("cannot open {path}"))?;
+        let file = data.file(&path).with_context(|| format!("cannot open {}", path.display()))?;
         files::keep(&file, &aside.join(&path))?;
         let places = change::apply(change, &file, random);
-        let mut places = places.with_context(|| format!("cannot damage {path}"))?;
+        let mut places = places.with_context(|| format!("cannot damage {}", path.display()))?;
         let bytes = places.iter().map(|place| place.bytes).sum();
         places.truncate(PLACES_LISTED_MAX);
         if bytes > 0 {
-            files.push(DamagedFile { file: path, bytes, places });
+            files.push(DamagedFile { file: path.display().to_string(), bytes, places });
         }
     }
     Ok(Damaged { matched, files })
@@ -70,7 +70,7 @@ pub fn copy(data: &Path, copies: &Path, fault: &FileDamage) -> anyhow::Result<us
     let data = DataFiles::open(data)?;
     let matching = data.matching(&fault.files)?;
     for path in &matching {
-        let file = data.file(path).with_context(|| format!("cannot open {path}"))?;
+        let file = data.file(path).with_context(|| format!("cannot open {}", path.display()))?;
         files::keep(&file, &copies.join(path))?;
     }
     Ok(matching.len())
@@ -94,25 +94,25 @@ pub fn restore(
         let file = match data.file(&path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            Err(error) => return Err(error).with_context(|| format!("cannot open {path}")),
+            Err(error) => return Err(error).with_context(|| format!("cannot open {}", path.display())),
         };
         files::keep(&file, &aside.join(&path))?;
         let place = change::replace(&file, &copied.file(&path)?);
-        let place = place.with_context(|| format!("cannot restore {path}"))?;
+        let place = place.with_context(|| format!("cannot restore {}", path.display()))?;
         if let Some(place) = place {
-            files.push(DamagedFile { file: path, bytes: place.bytes, places: vec![place] });
+            files.push(DamagedFile { file: path.display().to_string(), bytes: place.bytes, places: vec![place] });
         }
     }
     Ok(Damaged { matched, files })
 }
 
 /// Chooses the files that are hit, in the order of their names.
-fn choose_files(mut files: Vec<String>, fault: &FileDamage, random: &mut Random) -> Vec<String> {
+fn choose_files(mut files: Vec<PathBuf>, fault: &FileDamage, random: &mut Random) -> Vec<PathBuf> {
     files.retain(|_| random.chance(fault.share));
     if let Some(count) = fault.count {
         random.shuffle(&mut files);
         files.truncate(count as usize);
-        files.sort();
+        files.sort_by(|a, b| a.as_os_str().cmp(b.as_os_str()));
     }
     files
 }

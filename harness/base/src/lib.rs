@@ -6,6 +6,7 @@
 
 pub mod bounded_file;
 pub mod calls;
+pub mod child;
 pub mod console;
 pub mod harness_mutant;
 pub mod lock;

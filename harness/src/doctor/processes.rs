@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use faultline_base::child::wait_within;
 use faultline_os::ledger::ProcessIdentity;
 use faultline_os::processes::{OURSELVES, kernel, namespace};
 use faultline_spec::capability::Capability;
@@ -102,12 +103,8 @@ pub(super) fn signals() -> Result<String, String> {
     for signal in [Signal::TERM, Signal::KILL] {
         let mut sleeper = Sleeper::start()?;
         sleeper.signal(signal)?;
-        let mut status = None;
-        let has_ended = wait_for(|| {
-            status = sleeper.process.try_wait().ok().flatten();
-            status.is_some()
-        });
-        if !has_ended {
+        let status = wait_within(&mut sleeper.process, POLL * POLLS).map_err(description)?;
+        if status.is_none() {
             return Err(format!("a process survived signal {}", signal.as_raw()));
         }
         if status.and_then(|status| status.signal()) != Some(signal.as_raw()) {

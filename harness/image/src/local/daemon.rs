@@ -7,6 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use faultline_base::child::wait_within;
 use faultline_base::sanitize;
 
 use crate::digest::Digest;
@@ -14,6 +15,7 @@ use crate::limits::{self, IMAGE_BYTES_MAX};
 
 const INSPECT_TIMEOUT: Duration = Duration::from_secs(60);
 const SAVE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+const SIZE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) struct Daemon<'a> {
     client: &'static str,
@@ -70,11 +72,10 @@ impl<'a> Daemon<'a> {
 fn wait(child: &mut Child, output: &File, timeout: Duration) -> Result<ExitStatus> {
     let started = Instant::now();
     while started.elapsed() < timeout {
-        if let Some(status) = child.try_wait()? {
+        if let Some(status) = wait_within(child, SIZE_CHECK_INTERVAL)? {
             return Ok(status);
         }
         limits::check_size(output.metadata()?.len(), IMAGE_BYTES_MAX)?;
-        std::thread::sleep(Duration::from_millis(5));
     }
     bail!("it did not end within {} s", timeout.as_secs())
 }

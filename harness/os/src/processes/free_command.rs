@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
+use faultline_base::child::wait_within;
 use faultline_base::sanitize;
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
@@ -17,8 +18,6 @@ use serde::{Deserialize, Serialize};
 use super::kernel::signal_group;
 use super::open_files;
 
-/// How often to look whether a command has ended.
-const LOOK: Duration = Duration::from_millis(5);
 /// How much of the end of its output is kept, in bytes.
 const OUTPUT_BYTES_MAX: u64 = 2_000;
 
@@ -65,11 +64,7 @@ impl FreeCommand {
 
         // Wait for the command, and kill it at its time limit.
         let clock = Instant::now();
-        let mut status = child.try_wait()?;
-        while status.is_none() && clock.elapsed() < self.limit {
-            std::thread::sleep(LOOK);
-            status = child.try_wait()?;
-        }
+        let status = wait_within(&mut child, self.limit)?;
         if status.is_none() {
             signal_group(child.id(), Signal::KILL);
             child.wait()?;

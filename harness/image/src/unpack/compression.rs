@@ -1,12 +1,11 @@
 //! Decompresses layers and archives. Their first bytes decide how, because media types are often
 //! wrong.
 
-use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::io::{self, BufReader, Cursor, Read};
 
 use anyhow::{Result, bail};
 use flate2::bufread::MultiGzDecoder;
-use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
-use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
+use zstd::zstd_safe::zstd_sys::ZSTD_ErrorCode::ZSTD_error_frameParameter_windowTooLarge;
 
 const BUFFER_BYTES: usize = 128 * 1024;
 /// The largest window of zstd, which the decoder keeps in memory.
@@ -43,7 +42,11 @@ pub(crate) fn decompressed<'a>(source: &'a mut dyn Read) -> Result<Box<dyn Read 
     let decoder: Box<dyn Read + 'a> = match compression {
         Compression::None => return Ok(Box::new(source)),
         Compression::Gzip => Box::new(MultiGzDecoder::new(source)),
-        Compression::Zstd => Box::new(Zstd { source, frame: FrameDecoder::new() }),
+        Compression::Zstd => {
+            let mut decoder = zstd::Decoder::with_buffer(source)?;
+            decoder.window_log_max((WINDOW_MIB_MAX << 20).ilog2())?;
+            Box::new(decoder)
+        }
     };
     Ok(Box::new(BufReader::with_capacity(BUFFER_BYTES, Explained(decoder))))
 }
@@ -53,55 +56,15 @@ struct Explained<R>(R);
 
 impl<R: Read> Read for Explained<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.read(buffer).map_err(|error| match error.kind() {
-            ErrorKind::Unsupported => error,
-            kind => io::Error::new(kind, format!("truncated or damaged compressed data ({error})")),
-        })
+        self.0.read(buffer).map_err(|error| io::Error::new(error.kind(), explanation(&error)))
     }
 }
 
-/// Reads a sequence of frames. `zstd:chunked` has one for each file, and skippable ones between.
-struct Zstd<R> {
-    source: R,
-    frame: FrameDecoder,
-}
-
-impl<R: BufRead> Zstd<R> {
-    /// Reads the header of the next frame, or skips a skippable frame.
-    fn begin_frame(&mut self) -> io::Result<()> {
-        use {FrameDecoderError::ReadFrameHeaderError as Header, ReadFrameHeaderError::SkipFrame};
-        self.frame.set_max_window_size(WINDOW_MIB_MAX << 20);
-        match self.frame.reset(&mut self.source) {
-            Err(FrameDecoderError::WindowSizeTooBig { .. }) => Err(io::Error::new(
-                ErrorKind::Unsupported,
-                format!("its zstd window exceeds {WINDOW_MIB_MAX} MiB; compress without `--long`"),
-            )),
-            Err(Header(SkipFrame { length, .. })) => {
-                let mut frame = self.source.by_ref().take(length.into());
-                let skipped = io::copy(&mut frame, &mut io::sink())?;
-                if skipped < u64::from(length) {
-                    Err(ErrorKind::UnexpectedEof.into())
-                } else {
-                    Ok(())
-                }
-            }
-            begun => begun.map_err(io::Error::other),
+fn explanation(error: &io::Error) -> String {
+    match error.get_ref().and_then(|error| error.downcast_ref::<zstd::Error>()) {
+        Some(error) if error.is(ZSTD_error_frameParameter_windowTooLarge) => {
+            format!("its zstd window exceeds {WINDOW_MIB_MAX} MiB; compress without `--long`")
         }
-    }
-}
-
-impl<R: BufRead> Read for Zstd<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.frame.can_collect() == 0 {
-            if !self.frame.is_finished() {
-                let one = BlockDecodingStrategy::UptoBlocks(1);
-                self.frame.decode_blocks(&mut self.source, one).map_err(io::Error::other)?;
-            } else if self.source.fill_buf()?.is_empty() {
-                return Ok(0);
-            } else {
-                self.begin_frame()?;
-            }
-        }
-        self.frame.read(buffer)
+        _ => format!("truncated or damaged compressed data ({error})"),
     }
 }

@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::MetadataExt;
 
-use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 use tempfile::TempDir;
 
 use super::*;
@@ -187,7 +186,7 @@ fn hostile_and_malformed_entries_are_refused() {
 #[test]
 fn compressed_layers_may_have_several_members_or_frames() {
     let tar = layer(&["f a 644 a"]);
-    let zstd = |bytes: &[u8]| compress_to_vec(bytes, CompressionLevel::Fastest);
+    let zstd = |bytes: &[u8]| zstd::encode_all(bytes, 1).unwrap();
     let skippable = b"\x50\x2a\x4d\x18\x01\0\0\0x".to_vec();
     let (head, tail) = tar.split_at(700);
     for bytes in [[gzip(head), gzip(tail)].concat(), [zstd(head), skippable, zstd(tail)].concat()] {

@@ -45,8 +45,7 @@ impl Digest {
     }
 
     fn from_hash(hash: ring::digest::Digest) -> Self {
-        let digits = hash.as_ref().iter().map(|byte| format!("{byte:02x}"));
-        Self(format!("{PREFIX}{}", digits.collect::<String>()))
+        Self(format!("{PREFIX}{}", hex::encode(hash)))
     }
 }
 

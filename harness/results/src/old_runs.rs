@@ -14,6 +14,7 @@ use faultline_base::lock::Lock;
 use faultline_base::run_directory::{RunInfo, logs};
 use faultline_os::ledger::cleanup;
 use serde::Deserialize;
+use walkdir::WalkDir;
 
 /// A run directory.
 #[derive(Debug)]
@@ -98,13 +99,8 @@ fn verdict(path: &Path) -> Option<Verdict> {
 
 /// Returns the size of all files in a directory. Links are not followed.
 fn size(directory: &Path) -> u64 {
-    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    let of_entry = |entry: DirEntry| match entry.metadata() {
-        Ok(metadata) if metadata.is_dir() => size(&entry.path()),
-        Ok(metadata) => metadata.len(),
-        Err(_) => 0,
-    };
-    entries.map(of_entry).sum()
+    let entries = WalkDir::new(directory).into_iter().flatten().flat_map(|it| it.metadata());
+    entries.filter(|entry| !entry.is_dir()).map(|file| file.len()).sum()
 }
 
 /// Which runs to remove. A run must meet all conditions.

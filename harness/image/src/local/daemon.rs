@@ -25,11 +25,7 @@ pub(crate) struct Daemon<'a> {
 
 impl<'a> Daemon<'a> {
     pub(crate) fn find(scratch: &'a Path) -> Result<Self> {
-        let path = std::env::var_os("PATH").unwrap_or_default();
-        let is_installed = |name: &&str| {
-            std::env::split_paths(&path).any(|directory| directory.join(name).is_file())
-        };
-        let client = ["docker", "podman"].into_iter().find(is_installed);
+        let client = ["docker", "podman"].into_iter().find(|name| which::which(name).is_ok());
         Ok(Self { client: client.context("neither docker nor podman is on the PATH")?, scratch })
     }
 

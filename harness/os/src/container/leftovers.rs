@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use walkdir::{DirEntry, WalkDir};
+
 use super::Container;
 use super::root::LAYER;
 
@@ -15,18 +17,18 @@ impl Container {
     /// Returns a file outside the volumes that was just written, and may hold state.
     pub fn file_in_use_outside_volumes(&self) -> Option<PathBuf> {
         let layer = self.root.with_file_name(LAYER);
-        let mut open = vec![PathBuf::new()];
-        while let Some(path) = open.pop() {
-            let Ok(found) = layer.join(&path).symlink_metadata() else { continue };
-            let age = found.modified().ok().and_then(|time| time.elapsed().ok());
-            if found.is_file() && found.len() > 0 && age.is_some_and(|age| age < IN_USE) {
-                return Some(Path::new("/").join(path));
-            }
-            if found.is_dir() && !SCRATCH.iter().any(|scratch| path == Path::new(scratch)) {
-                let entries = layer.join(&path).read_dir().into_iter().flatten().flatten();
-                open.extend(entries.map(|entry| path.join(entry.file_name())));
-            }
-        }
-        None
+        let entries = WalkDir::new(layer).into_iter().filter_entry(|entry| !is_scratch(entry));
+        let found = entries.flatten().find(is_in_use)?;
+        Some(Path::new("/").join(found.relative_path()))
     }
+}
+
+fn is_scratch(entry: &DirEntry) -> bool {
+    SCRATCH.iter().any(|scratch| entry.relative_path() == Path::new(scratch))
+}
+
+fn is_in_use(entry: &DirEntry) -> bool {
+    let Ok(found) = entry.metadata() else { return false };
+    let age = found.modified().ok().and_then(|time| time.elapsed().ok());
+    found.is_file() && found.len() > 0 && age.is_some_and(|age| age < IN_USE)
 }

@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use rustix::io::Errno;
+use walkdir::WalkDir;
 
 /// The most links in one path, as in the kernel.
 const LINKS_MAX: usize = 40;
@@ -57,20 +58,21 @@ pub fn copy_from_image(image: &Path, path: &Path, volume: &Path) -> io::Result<(
 }
 
 fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
+    // A directory gets its permissions after its contents, because they may forbid writing.
+    for entry in WalkDir::new(from).contents_first(true) {
         let entry = entry?;
-        let kind = entry.file_type()?;
-        let copy = to.join(entry.file_name());
+        let kind = entry.file_type();
+        let copy = to.join(entry.relative_path());
+        fs::create_dir_all(if kind.is_dir() { &copy } else { copy.parent().unwrap_or(to) })?;
         if kind.is_dir() {
-            copy_directory(&entry.path(), &copy)?;
+            fs::set_permissions(copy, entry.path().metadata()?.permissions())?;
         } else if kind.is_symlink() {
             std::os::unix::fs::symlink(entry.path().read_link()?, copy)?;
         } else if kind.is_file() {
             fs::copy(entry.path(), copy)?;
         }
     }
-    fs::set_permissions(to, from.metadata()?.permissions())
+    Ok(())
 }
 
 #[cfg(test)]

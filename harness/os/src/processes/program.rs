@@ -102,7 +102,7 @@ fn is_own_file(path: &Path) -> bool {
 
 /// Returns a SHA-256 in hexadecimal.
 pub fn sha256(bytes: &[u8]) -> String {
-    hexadecimal(digest::digest(&digest::SHA256, bytes))
+    hex::encode(digest::digest(&digest::SHA256, bytes))
 }
 
 /// Hashes a file in pieces, because each run hashes a binary of over 100 MB.
@@ -112,14 +112,10 @@ fn sha256_of_file(path: &Path) -> std::io::Result<String> {
     let mut hash = digest::Context::new(&digest::SHA256);
     loop {
         match file.read(&mut buffer)? {
-            0 => return Ok(hexadecimal(hash.finish())),
+            0 => return Ok(hex::encode(hash.finish())),
             length => hash.update(&buffer[..length]),
         }
     }
-}
-
-fn hexadecimal(hash: digest::Digest) -> String {
-    hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Path of the running program, even if a new build replaced its file meanwhile.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow};
 use rustix::fs::{AtFlags, CWD, Gid, Uid, chownat};
 use rustix::process::{getegid, geteuid};
+use walkdir::WalkDir;
 use serde::{Deserialize, Serialize};
 
 /// A user with its group.
@@ -45,17 +46,12 @@ impl User {
 
     /// Gives a directory with all that is in it to the user.
     pub fn take_over(self, directory: &Path) -> anyhow::Result<()> {
-        let mut open = vec![directory.to_path_buf()];
-        while let Some(path) = open.pop() {
-            let own = (Uid::from_raw(self.id), Gid::from_raw(self.group));
-            // The node writes in this directory, so a link in it must not lead anywhere else.
-            chownat(CWD, &path, Some(own.0), Some(own.1), AtFlags::SYMLINK_NOFOLLOW)
+        let (user, group) = (Uid::from_raw(self.id), Gid::from_raw(self.group));
+        // The node writes in this directory, so a link in it must not lead anywhere else.
+        for entry in WalkDir::new(directory).follow_root_links(false) {
+            let path = entry?.into_path();
+            chownat(CWD, &path, Some(user), Some(group), AtFlags::SYMLINK_NOFOLLOW)
                 .with_context(|| format!("cannot change the owner of {}", path.display()))?;
-            if path.symlink_metadata()?.is_dir() {
-                for entry in std::fs::read_dir(&path)? {
-                    open.push(entry?.path());
-                }
-            }
         }
         Ok(())
     }

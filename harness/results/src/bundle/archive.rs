@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use tar::{Builder, EntryType, Header};
+use walkdir::WalkDir;
 
 /// Packs all files of a directory under the name `root`. `time` is that of the files, in seconds
 /// since 1970.
@@ -30,18 +31,11 @@ pub(super) fn pack(directory: &Path, root: &str, time: u64, out: impl Write) -> 
 /// Returns all files and empty directories below a directory, in order.
 pub(super) fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
-    let mut open = vec![directory.to_path_buf()];
-    while let Some(directory) = open.pop() {
-        let mut entries = std::fs::read_dir(&directory)?.peekable();
-        if entries.peek().is_none() {
-            found.push(directory);
-        }
-        for entry in entries {
-            let entry = entry?;
-            let list = if entry.file_type()?.is_dir() { &mut open } else { &mut found };
-            list.push(entry.path());
+    for entry in WalkDir::new(directory).sort_by_file_name() {
+        let entry = entry?;
+        if !entry.file_type().is_dir() || entry.path().read_dir()?.next().is_none() {
+            found.push(entry.into_path());
         }
     }
-    found.sort();
     Ok(found)
 }

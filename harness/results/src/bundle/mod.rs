@@ -29,6 +29,7 @@ use faultline_spec::objects;
 use faultline_spec::workload::{MaelstromProgram, SystemSection};
 use faultline_systems::system_file::Omissions;
 use faultline_systems::system_file::file::{COPIES, SystemFile};
+use walkdir::WalkDir;
 
 pub use self::about::About;
 use self::directory::Directory;
@@ -275,34 +276,28 @@ impl Bundle {
 /// Refuses a run directory with links: they could lead to any file of this machine, and no run has
 /// any.
 pub fn refuse_links(run: &Path) -> anyhow::Result<()> {
-    let mut open = vec![run.to_path_buf()];
-    while let Some(directory) = open.pop() {
-        for entry in std::fs::read_dir(&directory)? {
-            let entry = entry?;
-            let kind = entry.file_type()?;
-            let path = entry.path();
-            ensure!(
-                !kind.is_symlink(),
-                "{} is a symbolic link, which a run never creates",
-                path.display()
-            );
-            // What the nodes had on disk is left out.
-            if kind.is_dir() && path != run.join("data") {
-                open.push(path);
-            }
-        }
+    // What the nodes had on disk is left out.
+    let data = run.join("data");
+    let entries = WalkDir::new(run).min_depth(1).into_iter();
+    for entry in entries.filter_entry(|entry| entry.path() != data || entry.path_is_symlink()) {
+        let entry = entry?;
+        ensure!(
+            !entry.path_is_symlink(),
+            "{} is a symbolic link, which a run never creates",
+            entry.path().display()
+        );
     }
     Ok(())
 }
 
 fn copy_tree(from: &Path, to: &Path) -> anyhow::Result<()> {
-    for path in archive::files(from)? {
-        let copy = to.join(path.strip_prefix(from)?);
-        std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
-        if path.is_dir() {
-            std::fs::create_dir_all(copy)?
+    for entry in WalkDir::new(from) {
+        let entry = entry?;
+        let copy = to.join(entry.relative_path());
+        if entry.file_type().is_dir() {
+            std::fs::create_dir_all(copy)?;
         } else {
-            std::fs::copy(path, copy)?;
+            std::fs::copy(entry.path(), copy)?;
         }
     }
     Ok(())

@@ -8,6 +8,7 @@ use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
+use textwrap::{Options, WordSplitter};
 
 use super::terminal::{painted_rows, proof, report_path};
 use super::{decisive, finding, logs_command, nodes_of, reason, remarks, skipped, word};
@@ -72,20 +73,20 @@ fn height(text: &str, screen: &Screen) -> usize {
 /// Breaks a line between words, and indents the continuations. It ends with `…` after `lines_max`.
 fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> String {
     let width = usize::from(screen.width);
-    let mut text = String::new();
-    let mut rest = line.to_string();
-    for number in 1.. {
-        let Some((end, _)) = rest.char_indices().nth(width) else { break };
-        if number >= lines_max {
-            return text + &cut(&rest, width) + "\n";
-        }
-        let is_blank = |(at, c): &(usize, char)| *c == ' ' && *at > indent;
-        let blank = rest.char_indices().take(width + 1).filter(is_blank).last();
-        let (first, others) = rest.split_at(blank.map_or(end, |(at, _)| at));
-        text += &format!("{}\n", first.trim_end());
-        rest = format!("{:indent$}{}", "", others.trim_start());
+    let words = line.trim_start();
+    let indent = " ".repeat(indent);
+    let options = Options::new(width)
+        .initial_indent(&line[..line.len() - words.len()])
+        .subsequent_indent(&indent)
+        // Paths and flags are copied from the screen, so a hyphen is no place to break.
+        .word_splitter(WordSplitter::NoHyphenation);
+    let mut lines = textwrap::wrap(words, options);
+    let last = lines_max.saturating_sub(1);
+    if let [kept, next, ..] = lines.get(last..).unwrap_or_default() {
+        let rest = format!("{kept} {}…", next.trim_start());
+        lines.splice(last.., [cut(&rest, width).into()]);
     }
-    text + &rest + "\n"
+    lines.join("\n") + "\n"
 }
 
 /// Formats as many incidents as fit: first those with a remark, then the longest outages.

@@ -126,7 +126,7 @@ fn file_name(file: &Path) -> String {
 }
 
 fn quoted(path: &Path) -> String {
-    format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"))
+    shlex::try_quote(&path.to_string_lossy()).expect("a path has no zero byte").into_owned()
 }
 
 /// Returns the value of PATH. The last assignment wins.

@@ -13,6 +13,7 @@ use faultline_os::ledger;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::Secret;
 use faultline_systems::system_file::file::SystemFile;
+use walkdir::{DirEntry, WalkDir};
 
 /// The largest file of a node that is searched.
 const FILE_MIB_MAX: u64 = 256;
@@ -61,20 +62,21 @@ pub(super) fn masked(error: anyhow::Error) -> anyhow::Error {
 /// Masks secrets in all files under a path. It follows no link and enters no mount, because those
 /// lead to files that are not the run's.
 fn scrub_tree(path: &Path, device: u64) {
-    let Ok(entry) = path.symlink_metadata() else { return };
-    if entry.is_dir() && entry.dev() == device {
-        let children: Vec<_> = path.read_dir().into_iter().flatten().flatten().collect();
-        for child in &children {
-            scrub_tree(&child.path(), device);
+    // Sorting lists a directory before any of its files is replaced.
+    let entries = WalkDir::new(path).follow_root_links(false).sort_by_file_name().into_iter();
+    for entry in entries.filter_entry(|entry| !is_other_mount(entry, device)).flatten() {
+        let Some(file) = entry.metadata().ok().filter(|it| it.is_file()) else { continue };
+        if let Err(error) = scrub_file(entry.path(), file.len()) {
+            err!(
+                "faultline: warning: {} may contain a secret: {error}",
+                sanitize::line(&entry.path().display())
+            );
         }
-    } else if entry.is_file()
-        && let Err(error) = scrub_file(path, entry.len())
-    {
-        err!(
-            "faultline: warning: {} may contain a secret: {error}",
-            sanitize::line(&path.display())
-        );
     }
+}
+
+fn is_other_mount(entry: &DirEntry, device: u64) -> bool {
+    entry.file_type().is_dir() && !entry.path().metadata().is_ok_and(|it| it.dev() == device)
 }
 
 fn scrub_file(path: &Path, length: u64) -> io::Result<()> {

@@ -185,7 +185,12 @@ fn small_files_that_expand_without_end_are_refused() {
     for error in [error(&aliases, &[]), error("a: b", &env), error(&including(0), &files)] {
         assert!(error.contains("expand to more than 32 MiB"), "{error}");
     }
-    assert!(error(&"[ #]\n ".repeat(100_000), &[]).contains("opening brackets"));
+    let chain = (1..200).map(|level| format!("x-{level}: &a [*a]\n"));
+    for deep in ["- ".repeat(100_000), format!("x-0: &a x\n{}", String::from_iter(chain))] {
+        assert!(error(&deep, &[]).contains("nested more than 128 deep"));
+    }
+    assert!(error(&"[ #]\n ".repeat(100_000), &[]).contains("recursion limit exceeded"));
+    assert!(error("x-a: &a [*a]", &[]).contains("within its own anchor"));
     let names = Vec::from_iter((0..200).map(|number| format!("a{number}"))).join(",");
     for keys in
         [format!("networks: {{ n: {{ aliases: [{names}] }} }}"), format!("links: [{names}]")]
@@ -206,6 +211,21 @@ fn alias_means_the_latest_anchor_of_its_name() {
         node["arguments"],
         json!(["two", "three", "x &a *a", "y *a", "four", "five", "four"])
     );
+}
+
+#[test]
+fn brackets_and_quotes_may_continue_at_any_indentation() {
+    for (command, last) in [
+        ("[\n      a,\n      b\n    ]", "b"),
+        ("[\n    'a',\n    'b',\n    ]", "b"),
+        ("[a,\n  b\n]", "b"),
+        ("[a, 'b\n    c']", "b c"),
+        ("\"a\n    b\"", "b"),
+        ("[a,\tb]\t# c", "b"),
+    ] {
+        let compose = format!("services:\n  a:\n    image: i\n    command: {command}\n");
+        assert_eq!(converted(&compose).node("a")["arguments"], json!(["a", last]), "{command}");
+    }
 }
 
 #[test]

@@ -15,6 +15,7 @@
 
 mod direct;
 mod engine;
+pub mod http;
 mod mesh;
 mod messages;
 mod packets;

@@ -1,11 +1,7 @@
 //! The requests and responses on one connection of HTTP/1.1.
 
 use super::Unreadable;
-
-/// The longest head of a request, a response or a chunk.
-const HEAD_BYTES_MAX: usize = 64 << 10;
-const HEADERS_MAX: usize = 64;
-const LINE_END: &[u8] = b"\r\n";
+use crate::http::{Framing, NotHttp, Piece};
 
 /// A part of a request or a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,35 +16,24 @@ pub(super) enum Part {
     End,
 }
 
-/// How much of a body is to come.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Body {
-    Bytes(u64),
-    /// The next chunk, after the line end behind the one before.
-    Chunk {
-        is_first: bool,
-    },
-    /// This many bytes of the current chunk.
-    InChunk(u64),
-    /// Everything, because something could not be understood.
-    Rest,
-}
-
 /// What one end of a connection sends.
 #[derive(Debug)]
 pub(super) struct Messages {
-    is_server: bool,
+    /// What each message begins with.
+    start: Framing,
+    framing: Framing,
     buffer: Vec<u8>,
-    body: Option<Body>,
-    /// The latest head.
-    head: Vec<u8>,
+    /// The latest piece that is no data.
+    fields: Vec<u8>,
     /// Whether the latest body has chunks.
     is_chunked: bool,
 }
 
 impl Messages {
     pub(super) fn new(is_server: bool) -> Self {
-        Self { is_server, buffer: Vec::new(), body: None, head: Vec::new(), is_chunked: false }
+        let start =
+            if is_server { Framing::Response { is_to_head: false } } else { Framing::Request };
+        Self { start, framing: start, buffer: Vec::new(), fields: Vec::new(), is_chunked: false }
     }
 
     pub(super) fn push(&mut self, bytes: &[u8]) {
@@ -58,19 +43,17 @@ impl Messages {
     /// Returns the next part, or None until more bytes have come. Fails once if something is not
     /// HTTP: what follows is data then.
     pub(super) fn next(&mut self) -> Result<Option<Part>, Unreadable> {
-        let part = self.part();
-        if part.is_err() {
-            self.buffer = self.rest();
-            self.body = Some(Body::Rest);
-        }
-        part
+        self.part().map_err(|NotHttp| {
+            self.framing = Framing::UNTIL_CLOSE;
+            Unreadable
+        })
     }
 
     /// Returns the bytes to send for what is in no part.
     pub(super) fn rest(&mut self) -> Vec<u8> {
         let mut rest = std::mem::take(&mut self.buffer);
-        if self.body == Some(Body::Chunk { is_first: false }) {
-            rest.drain(..LINE_END.len().min(rest.len())); // It was sent with the chunk.
+        if let Framing::ChunkEnd(left) = self.framing {
+            rest.drain(..rest.len().min(left as usize)); // It was sent with the chunk.
         }
         rest
     }
@@ -78,120 +61,51 @@ impl Messages {
     /// Returns the bytes to send for the part that came last.
     pub(super) fn bytes(&self, part: &Part) -> Vec<u8> {
         match part {
-            Part::Request(..) | Part::Response(_) => self.head.clone(),
             Part::Data(data) => self.data_bytes(data),
-            Part::End if self.is_chunked => b"0\r\n\r\n".to_vec(),
-            Part::End => Vec::new(),
+            Part::End if !self.is_chunked => Vec::new(),
+            Part::Request(..) | Part::Response(_) | Part::End => self.fields.clone(),
         }
     }
 
     /// Returns the bytes to send for some data of the current body.
     pub(super) fn data_bytes(&self, data: &[u8]) -> Vec<u8> {
         if self.is_chunked && !data.is_empty() {
-            [format!("{:x}\r\n", data.len()).as_bytes(), data, LINE_END].concat()
+            [format!("{:x}\r\n", data.len()).as_bytes(), data, b"\r\n"].concat()
         } else {
             data.to_vec()
         }
     }
 
-    fn part(&mut self) -> Result<Option<Part>, Unreadable> {
-        match self.body {
-            None => self.head(),
-            Some(Body::Bytes(0)) => {
-                self.body = None;
-                Ok(Some(Part::End))
-            }
-            Some(Body::Bytes(left)) => Ok(self.data(left, Body::Bytes)),
-            Some(Body::InChunk(0)) => {
-                self.body = Some(Body::Chunk { is_first: false });
-                self.part()
-            }
-            Some(Body::InChunk(left)) => Ok(self.data(left, Body::InChunk)),
-            Some(Body::Chunk { is_first }) => self.chunk(is_first),
-            Some(Body::Rest) => {
-                self.is_chunked = false;
-                Ok(self.data(u64::MAX, |_| Body::Rest))
-            }
-        }
-    }
-
-    /// Takes up to `left` bytes of a body. `rest` builds the next state from the bytes still to
-    /// come.
-    fn data(&mut self, left: u64, rest: fn(u64) -> Body) -> Option<Part> {
-        if self.buffer.is_empty() {
-            return None;
-        }
-        let length = left.min(self.buffer.len() as u64);
-        self.body = Some(rest(left - length));
-        Some(Part::Data(self.buffer.drain(..length as usize).collect()))
-    }
-
-    /// Reads the size of the next chunk. The last one is empty.
-    fn chunk(&mut self, is_first: bool) -> Result<Option<Part>, Unreadable> {
-        // The line end behind the chunk before.
-        let before = if is_first { 0 } else { LINE_END.len() };
-        let Some(line) = self.buffer.get(before..) else { return Ok(None) };
-        match httparse::parse_chunk_size(line).map_err(|_| Unreadable)? {
-            httparse::Status::Partial if line.len() > HEAD_BYTES_MAX => Err(Unreadable),
-            httparse::Status::Partial => Ok(None),
-            httparse::Status::Complete((length, 0)) => {
-                // No trailer is expected: only the empty line.
-                let end = before + length + LINE_END.len();
-                if self.buffer.len() < end {
-                    return Ok(None);
+    fn part(&mut self) -> Result<Option<Part>, NotHttp> {
+        self.is_chunked &= self.framing != Framing::UNTIL_CLOSE;
+        while self.framing != Framing::END {
+            let Some((piece, length)) = self.framing.read(&self.buffer)? else { return Ok(None) };
+            let head = match piece {
+                Piece::Request(method, path) => Part::Request(method.into(), path.into()),
+                Piece::Response(status) => Part::Response(status),
+                Piece::Data => return Ok(Some(Part::Data(self.take(length)))),
+                Piece::Framing => {
+                    self.fields = self.take(length);
+                    continue;
                 }
-                if !self.buffer[..end].ends_with(LINE_END) {
-                    return Err(Unreadable);
-                }
-                self.buffer.drain(..end);
-                self.body = None;
-                Ok(Some(Part::End))
-            }
-            httparse::Status::Complete((length, size)) => {
-                self.buffer.drain(..before + length);
-                self.body = Some(Body::InChunk(size));
-                self.part()
-            }
+            };
+            self.fields = self.take(length);
+            self.is_chunked = self.framing == Framing::ChunkSize;
+            return Ok(Some(head));
         }
+        self.framing = self.start;
+        Ok(Some(Part::End))
     }
 
-    /// Reads the head of a request or a response, and determines how its body is framed.
-    fn head(&mut self) -> Result<Option<Part>, Unreadable> {
-        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
-        let (status, part) = if self.is_server {
-            let mut response = httparse::Response::new(&mut headers);
-            let parsed = response.parse(&self.buffer).map_err(|_| Unreadable)?;
-            (parsed, response.code.map(Part::Response))
-        } else {
-            let mut request = httparse::Request::new(&mut headers);
-            let parsed = request.parse(&self.buffer).map_err(|_| Unreadable)?;
-            let what = request.method.zip(request.path);
-            (parsed, what.map(|(method, path)| Part::Request(method.into(), path.into())))
-        };
-        let httparse::Status::Complete(length) = status else {
-            return if self.buffer.len() > HEAD_BYTES_MAX { Err(Unreadable) } else { Ok(None) };
-        };
-
-        let header = |name: &str| {
-            let found = headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
-            std::str::from_utf8(found.value).ok()
-        };
-        let is_chunked = header("Transfer-Encoding").is_some_and(|it| it.contains("chunked"));
-        let length_of_body = header("Content-Length").map_or(Ok(0), str::parse);
-        self.body = Some(if is_chunked {
-            Body::Chunk { is_first: true }
-        } else {
-            Body::Bytes(length_of_body.map_err(|_| Unreadable)?)
-        });
-        self.is_chunked = is_chunked;
-        self.head = self.buffer.drain(..length).collect();
-        Ok(part)
+    fn take(&mut self, length: usize) -> Vec<u8> {
+        self.buffer.drain(..length).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::http::HEAD_BYTES_MAX;
 
     fn parts(is_server: bool, text: &str) -> Vec<Part> {
         let mut messages = Messages::new(is_server);
@@ -217,7 +131,8 @@ mod tests {
         assert_eq!(parts(false, requests), [post(), data("abc"), Part::End, post(), Part::End]);
         let responses = "HTTP/1.1 204 No Content\r\n\r\n\
                        HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
-                       3\r\nabc\r\nA\r\n0123456789\r\n0\r\n\r\nHTTP/1.1 404 Gone\r\n\r\n";
+                       3\r\nabc\r\nA\r\n0123456789\r\n0\r\n\r\n\
+                       HTTP/1.1 404 Gone\r\nContent-Length: 0\r\n\r\n";
         let expected = [
             Part::Response(204),
             Part::End,
@@ -256,8 +171,8 @@ mod tests {
                     3\r\nabc\r\na\r\n0123456789\r\n0\r\n\r\n\
                     HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nxyz";
         let tail = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n";
-        for unknown in ["?no chunk", "0\r\nTrailer: x\r\n\r\n"] {
-            let all = [observed, tail, unknown].concat();
+        for (end, expected_failures) in [("?no chunk", 1), ("0\r\nTrailer: x\r\n\r\n", 0)] {
+            let all = [observed, tail, end].concat();
             let mut messages = Messages::new(true);
             let mut sent = Vec::new();
             let mut failures = 0;
@@ -269,7 +184,7 @@ mod tests {
                     Err(Unreadable) => failures += 1,
                 }
             }
-            assert_eq!((String::from_utf8(sent).unwrap(), failures), (all, 1));
+            assert_eq!((String::from_utf8(sent).unwrap(), failures), (all, expected_failures));
         }
     }
 }

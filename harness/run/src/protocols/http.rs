@@ -1,6 +1,7 @@
 //! Names the requests of HTTP/1. The switch has already found where each of them ends.
 
 use faultline_base::sanitize::secrets::{MASK, masked};
+use faultline_net::http::RequestHead;
 use faultline_spec::workload::{RequestKind, RequestPurpose};
 
 use super::request::{Protocol, Request, kind};
@@ -10,15 +11,7 @@ const CONDITIONS: [&str; 2] = ["if-none-match", "if-match"];
 
 /// Names a request of HTTP/1 by its method and path, and by the condition of a conditional write.
 pub(super) fn read(request: &[u8]) -> Option<Request> {
-    let lines = request.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
-    let mut head = lines.take_while(|line| !line.is_empty()).map(String::from_utf8_lossy);
-    let line = head.next()?;
-    let (method_and_target, _version) = line.split_once(" HTTP/1.")?;
-    let (method, target) = method_and_target.split_once(' ')?;
-    let is_verb = method.bytes().all(|byte| byte.is_ascii_uppercase());
-    if !is_verb {
-        return None;
-    }
+    let RequestHead { method, target, header_names } = RequestHead::read(request)?;
 
     // Mask first, because a secret that is cut or generalised is no longer recognised.
     let target = masked(target);
@@ -34,10 +27,9 @@ pub(super) fn read(request: &[u8]) -> Option<Request> {
     let plain = kind(&format!("{method} {general}"));
 
     // A conditional write is a kind of its own, and counts as a commit.
-    let headers =
-        head.filter_map(|line| line.split_once(':').map(|(header, _)| header.to_lowercase()));
-    let headers: Vec<_> = headers.collect();
-    let condition = CONDITIONS.into_iter().find(|it| headers.iter().any(|header| header == it));
+    let condition = CONDITIONS
+        .into_iter()
+        .find(|condition| header_names.iter().any(|name| name.eq_ignore_ascii_case(condition)));
     let (name, kind) = match condition {
         Some(condition) if plain.purpose != RequestPurpose::Read => {
             let conditional = kind(&format!("{} ({condition})", plain.name));

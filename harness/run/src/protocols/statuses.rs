@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use faultline_net::http::{self, RequestHead};
+
 use super::request::EXECUTE;
 use super::sql::{Dialect, Text};
 use super::{Protocol, first_word};
@@ -44,9 +46,9 @@ impl Reply {
     pub(crate) fn read(protocol: Protocol, response: &[u8]) -> Option<Self> {
         let error = match protocol {
             Protocol::Http => {
-                let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
-                let words = String::from_utf8_lossy(code).into_owned();
-                let is_error = code[0] >= b'4';
+                let status = http::status(response)?;
+                let words = status.to_string();
+                let is_error = status >= 400;
                 return Some(Self { code: is_error.then(|| words.clone()), words, is_error });
             }
             // This is how Redis refuses a conditional write.
@@ -85,21 +87,19 @@ fn with_code(kinds: Vec<String>, code: Option<&String>) -> Vec<Status> {
 /// `PUT /keys/k7?a=b` counts as `PUT` and as `PUT /keys/*`: the path may name either the operation
 /// or a key that is never used again.
 fn http(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
-    let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
-    let request = String::from_utf8_lossy(request);
-    let line = request.lines().next()?;
-    let method_and_path = line.split_once(" HTTP/1.").and_then(|(start, _)| start.split_once(' '));
-    let Some((method, path)) = method_and_path else { return Some(Vec::new()) };
+    let status = http::status(response)?;
+    let Some(RequestHead { method, target, .. }) = RequestHead::read(request) else {
+        return Some(Vec::new());
+    };
     // After `100 Continue`, the body is a request of its own.
-    if code == b"100" {
+    if status == 100 {
         return Some(Vec::new());
     }
 
-    let segments = path.split('?').next()?.split('/');
+    let segments = target.split('?').next()?.split('/');
     let path =
         Vec::from_iter(segments.map(|it| if it.contains(char::is_numeric) { "*" } else { it }));
-    let is_success = code[0] == b'2';
-    let code = if is_success { None } else { Some(String::from_utf8_lossy(code).into_owned()) };
+    let code = if (200..300).contains(&status) { None } else { Some(status.to_string()) };
     let kinds = vec![method.into(), format!("{method} {}", path.join("/"))];
     Some(with_code(kinds, code.as_ref()))
 }

@@ -5,8 +5,8 @@
 
 use std::collections::VecDeque;
 
-use super::http::{self, Message, NotHttp};
 use super::{REQUEST_BYTES_MAX, Turn};
+use crate::http::{self, Framing, Message, NotHttp, RequestHead};
 use crate::switch::frame::{Sequence, Tcp};
 
 /// The most pipelined requests that may wait for their responses.
@@ -115,7 +115,7 @@ impl Conversation {
     fn recognise_http(&mut self, start: Sequence, data: &[u8]) -> Result<(), NotHttp> {
         let Reader::Opaque(bytes, from) = &self.reader else { return Ok(()) };
         let Some(earlier) = bytes.get(..start.beyond(*from)) else { return Ok(()) };
-        if !http::is_request(bytes) {
+        if RequestHead::read(bytes).is_none() {
             return Ok(());
         }
         let mut pipeline = Pipeline::default();
@@ -141,7 +141,7 @@ impl Pipeline {
             }
             let message = self.request.get_or_insert_with(|| {
                 self.waiting.push_back((Vec::new(), None));
-                Message::request()
+                Message::new(Framing::Request)
             });
             let (own, rest) = data.split_at(message.read(data)?);
             data = rest;
@@ -171,8 +171,8 @@ impl Pipeline {
                 (Some(message), _) => message,
                 // After 101, the connection has another protocol.
                 (None, None | Some(101)) => return Err(NotHttp),
-                (None, Some(100..200)) => Message::response(false),
-                (None, Some(status)) => {
+                (None, Some(100..200)) => Message::new(Framing::Response { is_to_head: false }),
+                (None, Some(_)) => {
                     let (request, end) = self.waiting.pop_front().ok_or(NotHttp)?;
                     // A server may refuse a request before it has all of it.
                     let has_arrived = end.is_some_and(|end| segment.acknowledged.has_reached(end));
@@ -180,8 +180,7 @@ impl Pipeline {
                     if has_arrived && loses(Turn { request: &request, is_truncated, response }) {
                         return Ok(Some(offset));
                     }
-                    let has_body = !request.starts_with(b"HEAD ") && !matches!(status, 204 | 304);
-                    Message::response(has_body)
+                    Message::new(Framing::Response { is_to_head: request.starts_with(b"HEAD ") })
                 }
             };
             offset += message.read(response)?;

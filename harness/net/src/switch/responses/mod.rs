@@ -7,7 +7,6 @@
 
 mod conversation;
 mod ending;
-mod http;
 mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -20,6 +20,7 @@ pub mod pauses;
 pub mod plan;
 pub mod responses;
 pub mod roles;
+pub mod service;
 pub mod shard_leaders;
 pub mod suite;
 pub mod symptoms;

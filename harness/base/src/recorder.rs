@@ -18,6 +18,7 @@ use anyhow::Context;
 use checker_base::history::{Cause, Event, EventType, Process, Stage, operation_kind};
 use checker_base::nemesis::{self, FaultLine, Note};
 use checker_base::verdict::OutcomeCounts;
+use checker_timeline::service::{Tracker, is_served};
 use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
 use serde_json::Value;
@@ -26,8 +27,6 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::baseline::Comparisons;
 pub use self::feed::Feed;
-use self::service::Nodes;
-pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::WriteCount;
 use crate::calls::Calls;
@@ -69,7 +68,7 @@ struct State {
     next_index: u64,
     counts: BTreeMap<String, OutcomeCounts>,
     /// What nodes did for clients.
-    nodes: Nodes,
+    service: Tracker,
     comparisons: Comparisons,
     /// The current phase of the run.
     phase: String,
@@ -100,7 +99,6 @@ struct Open {
     phase: String,
     /// The time of its invocation, in nanoseconds since the run began.
     at: u64,
-    node: Option<String>,
 }
 
 /// An event without the index and the time, which the recorder adds.
@@ -171,7 +169,7 @@ impl Recorder {
             is_closed: false,
             next_index: 0,
             counts: BTreeMap::new(),
-            nodes: Nodes::default(),
+            service: Tracker::default(),
             comparisons: Comparisons::default(),
             open: BTreeMap::new(),
             served: BTreeMap::new(),
@@ -364,6 +362,7 @@ impl State {
         }
         self.next_index += 1;
         self.count(event, cause);
+        self.service.note(event, cause);
         self.comparisons.track(event, cause);
     }
 
@@ -380,14 +379,6 @@ impl State {
             self.unsupported.retain(|(node, _)| event.node.as_ref() != Some(node));
         }
         if event.process == Process::Nemesis {
-            if let Some(stage) = event.stage {
-                self.nodes.note_fault(stage, event.time);
-            }
-            if event.f == "leader"
-                && let Some(node) = &event.node
-            {
-                self.nodes.note_leader(node);
-            }
             return;
         }
 
@@ -396,22 +387,15 @@ impl State {
             if !self.requested.contains_key(kind) {
                 self.requested.insert(kind.into(), event.time);
             }
-            if let Some(node) = &event.node {
-                self.nodes.note_invocation(node);
-            }
-            let open = Open { phase: self.phase.clone(), at: event.time, node: event.node.clone() };
+            let open = Open { phase: self.phase.clone(), at: event.time };
             self.open.insert(event.process, open);
             return;
         }
 
-        // An operation that the object's state forbids, such as a failed cas, was served too.
-        let failed_on_state = event.event_type == EventType::Fail && cause == Some(Cause::State);
-        let is_served = event.event_type == EventType::Ok || failed_on_state;
         if let Some(open) = self.open.remove(&event.process) {
-            if is_served && open.phase == self.phase {
+            if is_served(event, cause) && open.phase == self.phase {
                 self.served.entry(self.phase.clone()).or_default().insert(kind.into());
             }
-            self.nodes.note_completion(&open, event, cause, is_served);
             self.count_write(open.at, event);
         }
 

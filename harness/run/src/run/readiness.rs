@@ -8,7 +8,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
-use faultline_base::recorder::{Leaders, Line, Shortfall};
+use checker::timeline::service::{Leaders, Shortfall};
+use faultline_base::recorder::Line;
 use faultline_spec::workload::{Workload, duration_words};
 use faultline_systems::system_file::file::SystemFile;
 use tokio::time::{Instant, sleep_until, timeout_at};

@@ -5,6 +5,7 @@
 #![allow(rustdoc::private_intra_doc_links)]
 
 pub mod container;
+pub mod crash;
 pub mod disk;
 pub mod host_noise;
 pub mod keeper;

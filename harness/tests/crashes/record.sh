@@ -3,7 +3,7 @@
 # g++ with glog, cargo, go, a JDK, python3, node, erl and redis-server.
 set -eu
 here=$(dirname "$(realpath "$0")")
-samples=$here/../../run/src/cluster/crash_report/samples
+samples=$here/../../os/src/crash/samples
 work=/tmp/crashes # it appears in the output
 mkdir "$work"
 trap 'rm -r "$work"' EXIT

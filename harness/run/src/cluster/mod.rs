@@ -7,7 +7,6 @@
 mod clock;
 mod clocks;
 mod control;
-mod crash_report;
 mod disk;
 mod existing;
 mod first_start;

@@ -9,11 +9,11 @@ use std::time::Duration;
 use anyhow::Context;
 use checker::nemesis::{NodeLine, ProcessEnd};
 use faultline_base::recorder::monotonic;
+use faultline_os::crash::Crash;
 use faultline_base::run_directory::logs::{self, LineTimes, LogWriter};
 use faultline_base::sanitize;
 use faultline_systems::{NodeStart, System};
 
-use super::crash_report::Crash;
 use super::recent_output::{RecentOutput, RecentOutputs};
 use super::starter::Starter;
 

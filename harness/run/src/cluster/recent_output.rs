@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use faultline_base::sanitize::secrets;
+use faultline_os::crash::{Outputs, Printed};
 
-use super::crash_report::{Outputs, Printed};
 
 /// Older lines are dropped. The last one is kept, however long it is.
 const BYTES_MAX: usize = 64 * 1024;

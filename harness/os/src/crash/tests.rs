@@ -8,7 +8,7 @@ use super::*;
 const EXIT: ProcessEnd = ProcessEnd::Exited(1);
 
 fn samples() -> BTreeMap<String, String> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cluster/crash_report/samples");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/crash/samples");
     let paths = directory.read_dir().unwrap().map(|entry| entry.unwrap().path());
     let name = |path: &Path| path.file_stem().unwrap().to_str().unwrap().to_string();
     paths.map(|path| (name(&path), std::fs::read_to_string(&path).unwrap())).collect()

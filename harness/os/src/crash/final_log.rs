@@ -33,16 +33,16 @@ pub(super) struct FinalLog<'a> {
 
 /// The last lines of standard error and of standard output.
 #[derive(Debug, Default)]
-pub(in crate::cluster) struct Outputs {
-    pub(in crate::cluster) errors: Vec<Printed>,
-    pub(in crate::cluster) output: Vec<Printed>,
+pub struct Outputs {
+    pub errors: Vec<Printed>,
+    pub output: Vec<Printed>,
 }
 
 /// A line, and how long before the end of the process it was printed.
 #[derive(Debug)]
-pub(in crate::cluster) struct Printed {
-    pub(in crate::cluster) text: String,
-    pub(in crate::cluster) age: Duration,
+pub struct Printed {
+    pub text: String,
+    pub age: Duration,
 }
 
 impl<'a> FinalLog<'a> {

@@ -22,7 +22,7 @@ use checker::report::message::without_colours;
 use faultline_base::sanitize::shortened;
 
 use self::final_log::FinalLog;
-pub(super) use self::final_log::{Outputs, Printed};
+pub use self::final_log::{Outputs, Printed};
 use self::formats::{FORMATS, Report, Severity};
 
 /// A finding shows so many lines, and the first and last five of a longer quote.
@@ -35,25 +35,25 @@ const CHARS_MAX: usize = 400;
 
 /// What the log of a process says about its end.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Crash {
+pub struct Crash {
     /// None if the log was not read.
-    pub(super) cause: Option<EndCause>,
+    pub cause: Option<EndCause>,
     /// The report of a runtime: the assertion or exception, and the top frames, as in
     /// `KeyError in get < append < run`.
-    pub(super) what: Option<String>,
+    pub what: Option<String>,
     /// The end of the signature, where the report alone would be the same for many bugs.
-    pub(super) detail: Option<String>,
+    pub detail: Option<String>,
     /// The message and the frames as they were printed, safe to show. Empty if there are none.
-    pub(super) quote: Vec<String>,
+    pub quote: Vec<String>,
     /// Whether no process survives the report, and this one has ended at once. Otherwise it may be
     /// that of a child, or have been handled.
-    pub(super) is_fatal: bool,
+    pub is_fatal: bool,
 }
 
 impl Crash {
     /// Finds what explains the end of a process. `age` says how long before that end a line of the
     /// log was printed, by its number from 1.
-    pub(super) fn find(
+    pub fn find(
         log: &str,
         outputs: Outputs,
         end: &ProcessEnd,

@@ -159,9 +159,7 @@ impl Tracker {
         let known = self.nodes.get(node);
         let is_later = |began: fn(&Node) -> Option<u64>| known.and_then(began) >= Some(since);
         let waits = |open: &Open| {
-            open.node == node
-                && open.at >= since
-                && now.saturating_sub(open.at) > SILENCE_NANOS
+            open.node == node && open.at >= since && now.saturating_sub(open.at) > SILENCE_NANOS
         };
         let unserved = is_later(|node| node.unserved) || self.open.values().any(waits);
         Service { served: is_later(|node| node.served), unserved }
@@ -174,10 +172,17 @@ impl Tracker {
 
     /// Returns what a node should have done since the heal, and has not. A node that no client has
     /// asked within the period `recently` falls short of nothing.
-    pub fn shortfall(&self, node: &str, leaders: Leaders, recently: Duration, now: u64) -> Option<Shortfall> {
+    pub fn shortfall(
+        &self,
+        node: &str,
+        leaders: Leaders,
+        recently: Duration,
+        now: u64,
+    ) -> Option<Shortfall> {
         let known = self.nodes.get(node)?;
         let is_waiting = self.open.values().any(|open| open.node == node);
-        let is_recent = |kind: &Kind| Duration::from_nanos(now) < Duration::from_nanos(kind.ended) + recently;
+        let is_recent =
+            |kind: &Kind| Duration::from_nanos(now) < Duration::from_nanos(kind.ended) + recently;
         let is_shared = |f: &String| self.needs_no_leader(f, leaders);
 
         // A node that serves again must also serve each kind that needs no leader.

@@ -58,7 +58,9 @@ pub(crate) enum Piece<'a> {
 pub(crate) enum Framing {
     Request,
     /// The response to `HEAD` has no body, whatever its headers say.
-    Response { is_to_head: bool },
+    Response {
+        is_to_head: bool,
+    },
     /// So many bytes are left.
     Body(u64),
     ChunkSize,

@@ -31,8 +31,8 @@ use tokio::task::block_in_place;
 
 use crate::disk::{hand_over, take_over};
 use crate::ledger::Ledger;
-use crate::processes::kernel::{children, trees};
-use crate::processes::{Family, OURSELVES, User, guarded_as, open_files, signal_each};
+use crate::processes::tree::{children, signal_each, trees};
+use crate::processes::{Family, OURSELVES, User, guarded_as, open_files};
 use crate::spawner::{Placement, Spawner};
 
 /// What a keeper starts: the user, the program and its arguments.

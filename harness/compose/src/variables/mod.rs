@@ -1,6 +1,7 @@
 //! The variables of a Compose file, and a record of those that were used.
 
 mod dotenv;
+mod name;
 pub(crate) mod secrets;
 mod substitute;
 

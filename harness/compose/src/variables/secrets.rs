@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use faultline_base::sanitize::secrets::{literals, looks_secret};
 
-use super::substitute::name_at;
+use super::name::name_at;
 
 /// The ends of a placeholder. Unicode reserves them for internal use.
 const OPEN: char = '\u{fdd0}';

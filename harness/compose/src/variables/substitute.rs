@@ -3,6 +3,7 @@
 use anyhow::{Context, Result, bail, ensure};
 use serde_yaml::Value;
 
+use super::name::name_at;
 use super::secrets::placeholder;
 use super::{Origin, Variables};
 
@@ -126,12 +127,6 @@ impl Variables<'_> {
             _ => bail!("`${{{content}}}` is not a valid substitution; write `$$` for `$`"),
         }
     }
-}
-
-/// Returns the variable name with which a text begins, or an empty string.
-pub(super) fn name_at(text: &str) -> &str {
-    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
-    if text.starts_with(|c: char| c.is_ascii_digit()) { "" } else { &text[..end] }
 }
 
 /// Finds the brace that closes the first one. If braces are unbalanced, the last one does.

@@ -3,15 +3,12 @@
 //! It follows the signature that 2852b448 wrote, so the known lines of that release still match.
 
 use checker::report::BETWEEN_LINES;
-use checker::report::message::{self, masked};
-use faultline_base::sanitize::shortened;
+use checker::report::message::masked;
 
 use super::final_log::{FinalLog, first_lines};
-use super::formats::{REPORT_LINES_MAX, node_frames, rust_frames};
-use super::signature::{Frames, Pattern, message, pattern, source};
+use super::formats::{REPORT_LINES_MAX, glog_frame, node_frames, rust_frames};
+use super::signature::{Frames, for_known_line, message, pattern, short_position, source};
 use super::{handler, last_message};
-
-const CHARS_MAX: usize = 400;
 
 /// Returns the position of a Rust panic without frames, as in `src/log/mod.rs:12:43`. Nothing else
 /// distinguishes two `unwrap`s. Frames are better, because they survive an edit of the file.
@@ -22,21 +19,6 @@ pub(super) fn of_report(report: &str) -> Option<String> {
         return None;
     }
     short_position(position)
-}
-
-/// Returns the position in a file of Rust that a line names.
-pub(super) fn rust_position(line: &str) -> Option<String> {
-    let line = message::without_colours(line);
-    short_position(pattern!(r"[\w./-]+\.rs(?::\d+)+").find(&line)?.as_str())
-}
-
-fn short_position(position: &str) -> Option<String> {
-    if !position.starts_with('/') {
-        return Some(for_known_line(position));
-    }
-    // The beginning of an absolute path depends on where the program was built.
-    let slash = position.rfind("/src/").or_else(|| position.rfind('/'))?;
-    Some(for_known_line(&position[slash + 1..]))
 }
 
 /// Describes a crash whose log has none of the `FORMATS`. Returns the detail, and the text from its
@@ -84,10 +66,6 @@ fn glog_signal(log: &str) -> Option<(String, &str)> {
     Some((frames.signature(""), report))
 }
 
-pub(super) fn glog_frame() -> Pattern {
-    pattern!(r"^ +@ +0x[0-9a-f]+ +(?:\d+ +)?(?:\(anonymous namespace\)::)?(.*)")
-}
-
 fn glog_frames(report: &str) -> Option<Frames> {
     let runtime = pattern!(r" (?:(?:google|absl|std)::|_|(?:abort|raise|gsignal|pthread_kill)\b)");
     Frames::read(first_lines(report, REPORT_LINES_MAX), glog_frame(), runtime)
@@ -101,9 +79,4 @@ fn node_error(log: &str) -> Option<(String, &str)> {
     let report = log[marker.end()..].trim_start();
     let what = message(report.lines().next()?);
     Some((node_frames(report).unwrap_or_default().signature(&what), report))
-}
-
-/// Prepares a detail for a list of known failures.
-pub(super) fn for_known_line(text: &str) -> String {
-    shortened(&message::for_known_line(text), CHARS_MAX)
 }

@@ -357,3 +357,7 @@ fn file_name(path: &str) -> String {
 fn group<'a>(found: &Captures<'a>, index: usize) -> &'a str {
     found.get(index).map_or("", |it| it.as_str())
 }
+
+pub(super) fn glog_frame() -> Pattern {
+    pattern!(r"^ +@ +0x[0-9a-f]+ +(?:\d+ +)?(?:\(anonymous namespace\)::)?(.*)")
+}

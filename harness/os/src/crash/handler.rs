@@ -2,8 +2,7 @@
 
 use checker::report::BEFORE_CALLER;
 
-use super::detail::glog_frame;
-use super::formats::{SIGNAL, native_frame};
+use super::formats::{SIGNAL, glog_frame, native_frame};
 use super::signature::{FRAMES_MAX, LINES_BEFORE_FRAMES_MAX, pattern};
 
 /// A backtrace, and the line about a signal or an assertion that precedes it.

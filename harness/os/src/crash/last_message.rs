@@ -7,10 +7,9 @@
 use checker::report::message::{masked, without_colours};
 use checker::report::{BETWEEN_LINES, BETWEEN_OUTPUTS};
 
-use super::detail::{for_known_line, rust_position};
 use super::final_log::{FinalLog, LAST_MOMENT, PAUSE_MAX, Printed, has_words};
 use super::formats::{node_frames, rust_frames};
-use super::signature::{Frames, pattern};
+use super::signature::{Frames, for_known_line, pattern, rust_position};
 
 /// The most lines before the last one that a signature has.
 const EARLIER_LINES_MAX: usize = 6;

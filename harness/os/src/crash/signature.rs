@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use checker::report::BEFORE_CALLER;
+use checker::report::{self, BEFORE_CALLER};
+use faultline_base::sanitize::shortened;
 use regex::Regex;
 
 use super::final_log::first_lines;
@@ -14,6 +15,7 @@ pub(super) const FRAMES_MAX: usize = 3;
 pub(super) const LINES_BEFORE_FRAMES_MAX: usize = 40;
 /// Later words of a message are mostly data.
 const WORDS_MAX: usize = 16;
+const DETAIL_CHARS_MAX: usize = 400;
 pub(super) const MASK: &str = "…";
 
 /// Compiles a pattern at its first use. `^` and `$` match at each line.
@@ -136,4 +138,24 @@ impl Frames {
 pub(super) fn function(name: &str) -> String {
     let noise = pattern!(r#"::h[0-9a-f]{16}$|\[[0-9a-f]{16}\]|\(\*|\([^*].*|[0-9'"`#)]"#);
     noise.replace_all(name, "").trim().into()
+}
+
+/// Returns the position in a file of Rust that a line names.
+pub(super) fn rust_position(line: &str) -> Option<String> {
+    let line = report::message::without_colours(line);
+    short_position(pattern!(r"[\w./-]+\.rs(?::\d+)+").find(&line)?.as_str())
+}
+
+pub(super) fn short_position(position: &str) -> Option<String> {
+    if !position.starts_with('/') {
+        return Some(for_known_line(position));
+    }
+    // The beginning of an absolute path depends on where the program was built.
+    let slash = position.rfind("/src/").or_else(|| position.rfind('/'))?;
+    Some(for_known_line(&position[slash + 1..]))
+}
+
+/// Prepares a detail for a list of known failures.
+pub(super) fn for_known_line(text: &str) -> String {
+    shortened(&report::message::for_known_line(text), DETAIL_CHARS_MAX)
 }

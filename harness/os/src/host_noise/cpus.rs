@@ -171,8 +171,7 @@ mod tests {
     fn this_kernel_reports_the_waits_of_the_harness_and_of_its_children() {
         let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         // The kernel may omit a child while other tests start and end theirs.
-        let has_child =
-            |_| Waits::default().next().descendants.contains_key(&(child.id() as i32));
+        let has_child = |_| Waits::default().next().descendants.contains_key(&(child.id() as i32));
         let is_found = (0..100).any(has_child);
         child.kill().unwrap();
         child.wait().unwrap();

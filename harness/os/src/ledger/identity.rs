@@ -168,7 +168,8 @@ mod tests {
 
     #[test]
     fn process_is_found_paused_and_ended_whatever_its_name() {
-        let names: [&[u8]; 4] = ["хранилище.py".as_bytes(), b"\xff\xfe", b") Z 1 (", b"a\nState:\tT"];
+        let names: [&[u8]; 4] =
+            ["хранилище.py".as_bytes(), b"\xff\xfe", b") Z 1 (", b"a\nState:\tT"];
         for name in names.map(OsStr::from_bytes) {
             let place = tempfile::tempdir().unwrap();
             let directory = place.path().join(name);

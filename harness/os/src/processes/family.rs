@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rustix::process::{Pid, Signal, getpgid, kill_process, kill_process_group};
+use rustix::process::{Pid, Signal, getpgid, kill_process_group};
 
-use super::kernel::{children, raw, trees};
+use super::tree::{children, raw, signal_each, trees};
 
 /// How often to look for processes that were forked while the others were stopped.
 const STOP_ROUNDS_MAX: usize = 100;
@@ -206,13 +206,6 @@ impl Members {
             }
         }
         self.signalled.len() > before
-    }
-}
-
-/// Sends a signal to each process. A process that has ended is no error.
-pub(crate) fn signal_each(pids: impl IntoIterator<Item = u32>, signal: Signal) {
-    for pid in pids.into_iter().filter_map(raw) {
-        let _ = kill_process(pid, signal);
     }
 }
 

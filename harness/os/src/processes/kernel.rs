@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use faultline_base::proc;
 use procfs::process::{Limit, LimitValue, Limits, Status};
-use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process_group};
+use rustix::process::{Resource, Rlimit, Signal, kill_process_group};
 
-use super::family::{Family, signal_each};
+use super::family::Family;
+use super::tree::{raw, signal_each, trees};
 
 /// How long to wait until the kernel shows a process stopped or resumed.
 const STATE_POLLS: u32 = 200;
@@ -37,37 +37,6 @@ pub fn signal_group(pid: u32, signal: Signal) {
 pub fn descendants(pid: u32) -> BTreeSet<u32> {
     let all = Family::of(pid).map_or_else(|| trees(vec![pid]), |family| family.pids());
     all.into_iter().filter(|other| *other != pid).collect()
-}
-
-/// Returns some processes and all below them, parents before their children.
-pub(crate) fn trees(mut found: Vec<u32>) -> Vec<u32> {
-    let mut seen: BTreeSet<_> = found.iter().copied().collect();
-    let mut next = 0;
-    while let Some(&parent) = found.get(next) {
-        found.extend(children(parent).into_iter().filter(|pid| seen.insert(*pid)));
-        next += 1;
-    }
-    found
-}
-
-/// Returns the children of all threads of a process.
-pub(crate) fn children(pid: u32) -> Vec<u32> {
-    static HAS_LISTS: LazyLock<bool> =
-        LazyLock::new(|| Path::new("/proc/thread-self/children").exists());
-    if !*HAS_LISTS {
-        return scan_for_children(pid);
-    }
-    let threads = proc::process(pid).and_then(|process| process.tasks().ok());
-    let lists = threads.into_iter().flatten().flatten().flat_map(|thread| thread.children());
-    lists.flatten().collect()
-}
-
-/// Returns the children of a process, oldest first, on a kernel without `CONFIG_PROC_CHILDREN`.
-fn scan_for_children(parent: u32) -> Vec<u32> {
-    let all = proc::pids().into_iter().flat_map(proc::stat);
-    let mut children = Vec::from_iter(all.filter(|stat| stat.ppid as u32 == parent));
-    children.sort_by_key(|stat| (stat.starttime, stat.pid));
-    children.iter().map(|stat| stat.pid as u32).collect()
 }
 
 /// Whether no thread of a process can run before it is resumed.
@@ -98,11 +67,6 @@ pub fn wait_until_ended(pid: u32) {
     let Some(pid) = raw(pid) else { return };
     let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
     while matches!(waitid(WaitId::Pid(pid), options), Err(rustix::io::Errno::INTR)) {}
-}
-
-/// Converts a pid for system calls. Returns `None` if no process can have it.
-pub(super) fn raw(pid: u32) -> Option<Pid> {
-    i32::try_from(pid).ok().and_then(Pid::from_raw)
 }
 
 /// Returns the state letter of `/proc/<pid>/stat`: `R`, `S`, `T`…
@@ -217,19 +181,6 @@ mod tests {
         signal_group(server.id(), Signal::KILL);
         becomes(&[None, Some('Z')]);
         server.wait().unwrap();
-    }
-
-    #[test]
-    fn scan_finds_the_children_that_the_kernel_lists() {
-        let mut shell = std::process::Command::new("sh");
-        shell.args(["-c", "sleep 60 & sleep 60 & echo; wait"]).stdout(std::process::Stdio::piped());
-        let mut shell = shell.spawn().unwrap();
-        std::io::Read::read_exact(shell.stdout.as_mut().unwrap(), &mut [0]).unwrap();
-        let scanned = scan_for_children(shell.id());
-        let listed = children(shell.id());
-        signal_each(listed.clone(), Signal::KILL);
-        shell.wait().unwrap();
-        assert_eq!((scanned.len(), scanned), (2, listed));
     }
 
     #[tokio::test]

@@ -11,10 +11,10 @@ use std::process::Command;
 use rustix::thread::UnshareFlags;
 use rustix::time::{ClockId, clock_gettime};
 
-use super::memory::{Places, SHARED_MEMORY, Visitor, enter, mount_empty};
 use super::namespace::unshare;
 use super::own_directory::{Covered, attach};
 use super::private_directory::clone_mounts;
+use super::visitor::{Places, SHARED_MEMORY, Visitor, enter, mount_empty};
 
 /// The uptime with which a node restarts, in seconds. No real server starts at 0.
 const BOOT_SECONDS: u64 = 10;

@@ -11,17 +11,17 @@ mod own_directory;
 mod private_directory;
 mod program;
 mod sockets;
+pub(crate) mod tree;
 mod user;
+mod visitor;
 
 pub use netns::open_files;
 
 pub use self::caller::caller;
 pub use self::family::Family;
-pub(crate) use self::family::signal_each;
 pub use self::free_command::{FreeCommand, Ran};
 pub use self::machine::{Boot, Machine};
-pub(crate) use self::memory::Visitor;
-pub use self::memory::{Memory, Places};
+pub use self::memory::Memory;
 pub use self::private_directory::{make_private, own_tmp};
 pub use self::program::{
     OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, guarded_session,
@@ -29,3 +29,5 @@ pub use self::program::{
 };
 pub use self::sockets::{SocketOwners, TcpSocket};
 pub use self::user::User;
+pub use self::visitor::Places;
+pub(crate) use self::visitor::Visitor;

@@ -7,7 +7,8 @@ use faultline_base::proc;
 use procfs::net::{TcpNetEntry, TcpState};
 use procfs::process::{FDTarget, Process};
 
-use super::kernel::{descendants, trees};
+use super::kernel::descendants;
+use super::tree::trees;
 
 /// The most sockets whose addresses are remembered.
 const KNOWN_MAX: usize = 100_000;

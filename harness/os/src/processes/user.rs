@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow};
 use rustix::fs::{AtFlags, CWD, Gid, Uid, chownat};
 use rustix::process::{getegid, geteuid};
-use walkdir::WalkDir;
 use serde::{Deserialize, Serialize};
+use walkdir::WalkDir;
 
 /// A user with its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

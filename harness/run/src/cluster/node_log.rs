@@ -9,13 +9,13 @@ use std::time::Duration;
 use anyhow::Context;
 use checker::nemesis::{NodeLine, ProcessEnd};
 use faultline_base::recorder::monotonic;
-use faultline_os::crash::Crash;
 use faultline_base::run_directory::logs::{self, LineTimes, LogWriter};
 use faultline_base::sanitize;
-use faultline_systems::{NodeStart, System};
+use faultline_os::crash::Crash;
+use faultline_systems::System;
 
+use super::log_watch::LogWatches;
 use super::recent_output::{RecentOutput, RecentOutputs};
-use super::starter::Starter;
 
 /// The size limit of a log. Of the rest of the output, only the end is kept.
 const LOG_BYTES_MAX: u64 = 8 * 1024 * 1024;
@@ -91,17 +91,25 @@ impl std::fmt::Display for LastOutput {
     }
 }
 
+/// Who is shown the lines that one start of a node prints.
+pub(super) struct Listeners<'a> {
+    pub(super) system: &'a Arc<dyn System>,
+    pub(super) watches: &'a LogWatches,
+    pub(super) node: &'a str,
+    pub(super) incarnation: u64,
+}
+
 /// Copies both outputs of a program into its log, and shows the system every line.
 pub(super) fn follow_output(
     stdout: impl Read + Send + 'static,
     stderr: impl Read + Send + 'static,
     log: &Path,
-    starter: &Starter<'_>,
+    epoch: u64,
+    listeners: Listeners<'_>,
     outputs: RecentOutputs,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
-    let system = starter.system;
-    let NodeStart { node, incarnation, .. } = starter.start;
-    let file = LogWriter::create(log, starter.epoch, LOG_BYTES_MAX)
+    let Listeners { system, watches, node, incarnation } = listeners;
+    let file = LogWriter::create(log, epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
     let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));
 
@@ -112,7 +120,7 @@ pub(super) fn follow_output(
         let log = log.clone();
         let system = system.clone();
         let node = node.to_string();
-        let watches = starter.log_watches.clone();
+        let watches = watches.clone();
         std::thread::Builder::new().name("log".into()).spawn(move || {
             let take = |line: &[u8]| {
                 watches.printed(&node, line);

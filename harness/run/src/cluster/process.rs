@@ -17,36 +17,13 @@ use tokio::sync::{mpsc, watch};
 
 use super::control::Control;
 use super::node_log::LastOutput;
-use super::starter::{Fate, Starter};
+use super::starter::{Exit, Fate, Starter};
 use crate::simulation::SimulatedProcess;
 
 /// The hint for a program that exits as if all were well.
 const FOREGROUND: &str = "A node must stay in the foreground, and not become a daemon.\n";
 /// The most time for processes that get the stop signal only when the grace period is over.
 const SECOND_GRACE: Duration = Duration::from_secs(5);
-
-/// The unexpected end of a node.
-#[derive(Clone, Debug)]
-pub struct Exit {
-    /// The node, or its sidecar, which is called `n1 (name)`.
-    pub node: String,
-    /// The node, if only a sidecar of it has ended.
-    pub sidecar_of: Option<String>,
-    pub incarnation: u64,
-    pub pid: u32,
-    pub status: ProcessEnd,
-    pub(crate) output: LastOutput,
-    /// Whether the restart policy of the node allows it. Set when it is recorded.
-    pub(crate) is_supervised: bool,
-}
-
-impl Exit {
-    /// Adds the status and the log to the evidence about its process.
-    pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
-        let line = if self.is_supervised { line.supervised(true) } else { line };
-        self.output.add_to(line.end(&self.status))
-    }
-}
 
 /// Why a node did not get ready.
 #[derive(Debug, thiserror::Error)]

@@ -7,7 +7,6 @@ use std::time::Instant;
 use faultline_base::sanitize::secrets;
 use faultline_os::crash::{Outputs, Printed};
 
-
 /// Older lines are dropped. The last one is kept, however long it is.
 const BYTES_MAX: usize = 64 * 1024;
 

@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use checker::nemesis::ProcessEnd;
+use checker::nemesis::{NodeLine, ProcessEnd};
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
 use faultline_os::spawner::Spawner;
@@ -17,8 +17,7 @@ use rustix::process::Signal;
 use tokio::sync::{mpsc, watch};
 
 use super::log_watch::LogWatches;
-use super::node_log::{LastOutput, follow_output};
-use super::process::Exit;
+use super::node_log::{LastOutput, Listeners, follow_output};
 use super::recent_output::RecentOutputs;
 
 /// How long to wait for the rest of the output after a node ended.
@@ -26,6 +25,29 @@ const LOG_GRACE: Duration = Duration::from_millis(200);
 const LOG_POLL: Duration = Duration::from_millis(2);
 /// How often to look for processes that have not got the signal that ends their node.
 const END_POLL: Duration = Duration::from_millis(10);
+
+/// The unexpected end of a node.
+#[derive(Clone, Debug)]
+pub struct Exit {
+    /// The node, or its sidecar, which is called `n1 (name)`.
+    pub node: String,
+    /// The node, if only a sidecar of it has ended.
+    pub sidecar_of: Option<String>,
+    pub incarnation: u64,
+    pub pid: u32,
+    pub status: ProcessEnd,
+    pub(crate) output: LastOutput,
+    /// Whether the restart policy of the node allows it. Set when it is recorded.
+    pub(crate) is_supervised: bool,
+}
+
+impl Exit {
+    /// Adds the status and the log to the evidence about its process.
+    pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
+        let line = if self.is_supervised { line.supervised(true) } else { line };
+        self.output.add_to(line.end(&self.status))
+    }
+}
 
 /// What the processes of a node share.
 #[derive(Debug, Default)]
@@ -71,8 +93,10 @@ impl Starter<'_> {
         let pid = kept.pid();
         let outputs =
             if sidecar.is_some() { RecentOutputs::default() } else { fate.outputs.clone() };
+        let listeners =
+            Listeners { system: self.system, watches: self.log_watches, node, incarnation };
         let waiter = Waiter {
-            logging: follow_output(stdout, stderr, log, self, outputs.clone())?,
+            logging: follow_output(stdout, stderr, log, self.epoch, listeners, outputs.clone())?,
             outputs,
             node: node.into(),
             sidecar: sidecar.map(String::from),

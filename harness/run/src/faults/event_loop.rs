@@ -8,12 +8,13 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::command::{Command, RecoveryWait};
 use super::disk_use::DiskUse;
 use super::events::Events;
 use super::injector::FaultInjector;
 use super::lines;
 use super::outage::OutageMonitor;
-use super::scheduler::{Command, RecoveryWait, Scheduler};
+use super::scheduler::Scheduler;
 use crate::clients::Steering;
 
 /// How often the members are compared with the conditions that were recorded last.

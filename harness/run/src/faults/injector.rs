@@ -18,6 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::command::{Begun, DueFault, Ending};
 use super::disk_use::DiskUse;
 use super::dispatch::{self, Method};
 use super::effect::Effect;
@@ -29,7 +30,6 @@ use super::outage::OutageMonitor;
 use super::requests::{FaultSummary, Inbox};
 use super::roles::Roles;
 use super::schedule_log::{FaultStart, ScheduleLog};
-use super::scheduler::{Begun, DueFault, Ending};
 use super::supervisor::PendingRestarts;
 use super::system::TestedSystem;
 use crate::cluster::Exit;

@@ -9,8 +9,8 @@ use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Condition, PlannedFault};
 use serde_json::Value;
 
+use super::command::{DueFault, Remainder, Unmet};
 use super::hook::{HookError, PossibleFault};
-use super::scheduler::{DueFault, Remainder, Unmet};
 
 /// Why a fault is skipped at the end of a run.
 pub(super) const TOO_LATE: &str = "the run ended before its turn";

@@ -16,6 +16,7 @@
 //! 4. `occurrence` sends `Command::End`. `injector` heals the fault, and records its effect.
 
 mod by_command;
+mod command;
 mod conditions;
 mod connections;
 mod deaths;
@@ -50,6 +51,7 @@ mod supervisor;
 mod system;
 mod transfer;
 
+pub(crate) use self::command::RecoveryWait;
 pub(crate) use self::full_recovery::FullRecovery;
 pub(crate) use self::injector::FaultInjector;
 pub(crate) use self::operator::OperatorActions;
@@ -57,5 +59,4 @@ pub(crate) use self::requests::Requests;
 pub use self::requests::{FaultSummary, Healed};
 pub(crate) use self::responses::RequestWatch;
 pub(crate) use self::schedule_log::ScheduleLog;
-pub(crate) use self::scheduler::RecoveryWait;
 pub(crate) use self::system::TestedSystem;

@@ -17,11 +17,11 @@ use tokio::task::JoinSet;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::command::{Begun, Command, DueFault, Ending, RecoveryWait, Report, Unmet};
 use super::effect::Effect;
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
-use super::scheduler::{Begun, Command, DueFault, Ending, RecoveryWait, Report, Unmet};
 use crate::clients::{Rest, Steering};
 
 /// So many acknowledged writes show that a cluster has recovered.

@@ -11,9 +11,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::command::{Command, DueFault, Ending};
 use super::events::{Events, LOOK};
 use super::injector::FaultInjector;
-use super::scheduler::{Command, DueFault, Ending};
 use crate::cluster::StartingNodes;
 
 /// An active fault.

@@ -9,8 +9,8 @@ use faultline_base::output_file::LineFile;
 use faultline_spec::plan::{Condition, FaultBegan, PlannedFault, ScheduleLine};
 use faultline_spec::workload::RunProgress;
 
+use super::command::DueFault;
 use super::events::Events;
-use super::scheduler::DueFault;
 
 /// The writer of `schedule.jsonl`.
 #[derive(Debug)]

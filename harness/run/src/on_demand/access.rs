@@ -112,7 +112,8 @@ fn command_in_image(program: &Path, libraries: &BTreeSet<PathBuf>) -> String {
 /// Lists the shared libraries of this process.
 fn libraries() -> io::Result<BTreeSet<PathBuf>> {
     let own = std::process::id();
-    let code = proc::maps(own)?.into_iter().filter(|map| map.perms.contains(MMPermissions::EXECUTE));
+    let code =
+        proc::maps(own)?.into_iter().filter(|map| map.perms.contains(MMPermissions::EXECUTE));
     let files = code.filter_map(|map| proc::mapped_file(own, &map));
     Ok(files.filter(|file| file_name(file).contains(".so")).collect())
 }

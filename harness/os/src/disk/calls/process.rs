@@ -190,4 +190,3 @@ pub(super) fn may_be_in_call(thread: u32, number: i64) -> bool {
 pub(super) fn is_stopped(thread: u32) -> Option<bool> {
     Some(proc::status(thread).ok()?.state.starts_with(['T', 't']))
 }
-

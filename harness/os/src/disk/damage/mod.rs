@@ -94,13 +94,19 @@ pub fn restore(
         let file = match data.file(&path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            Err(error) => return Err(error).with_context(|| format!("cannot open {}", path.display())),
+            Err(error) => {
+                return Err(error).with_context(|| format!("cannot open {}", path.display()));
+            }
         };
         files::keep(&file, &aside.join(&path))?;
         let place = change::replace(&file, &copied.file(&path)?);
         let place = place.with_context(|| format!("cannot restore {}", path.display()))?;
         if let Some(place) = place {
-            files.push(DamagedFile { file: path.display().to_string(), bytes: place.bytes, places: vec![place] });
+            files.push(DamagedFile {
+                file: path.display().to_string(),
+                bytes: place.bytes,
+                places: vec![place],
+            });
         }
     }
     Ok(Damaged { matched, files })

@@ -1,6 +1,6 @@
 //! The detail of a signature, which distinguishes crashes that the rest of it does not.
 //!
-//! It follows the signature that 2852b448 wrote, so the known lines of that release still match.
+//! It comes last in a signature, so that a known line without it still matches.
 
 use checker::report::BETWEEN_LINES;
 use checker::report::message::masked;

@@ -2,8 +2,8 @@
 //!
 //! `cause` gives the end one type, which all rules about exits ask. `formats` has the reports of
 //! each runtime, and `signature` removes what differs between runs. `detail`, `handler` and
-//! `last_message` tell apart what those do not. Signatures are parts of fingerprints, so a released
-//! one must go on naming its crash.
+//! `last_message` tell apart what those do not. Signatures are parts of fingerprints, so none
+//! may change: known lines name them.
 
 mod cause;
 mod detail;

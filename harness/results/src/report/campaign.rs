@@ -162,7 +162,7 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message(line(&why));
         let mut suite = TestSuite::new("faultline");
-        // CI servers track a test by its name, so it stays as released.
+        // CI servers track a test by its name, so it must not change.
         suite.add_test_case(TestCase::new("every trial ended", status));
         suites.insert(String::new(), suite);
     }

@@ -159,7 +159,7 @@ impl RunRecord {
     pub fn json(&self) -> Value {
         let mut record = json!({
             "workload": self.workload,
-            "file": self.file,
+            "file": self.file.to_string_lossy(),
             "seed": self.seed,
             "command": self.command,
             "started": self.started,
@@ -168,7 +168,7 @@ impl RunRecord {
         });
         match &self.outcome {
             Outcome::Checked { directory, run_verdict, .. } => {
-                record["directory"] = json!(directory);
+                record["directory"] = directory.to_string_lossy().into();
                 record["cause"] = cause(run_verdict).into();
                 record["judgement"] = json!(run_verdict);
                 if let Some(step) = next_step(run_verdict) {

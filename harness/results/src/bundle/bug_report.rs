@@ -356,7 +356,6 @@ mod tests {
         .unwrap();
         let earlier = serde_json::json!({ "summary": "lost", "time": 1, "explanation": [] });
         let earlier: Violation = serde_json::from_value(earlier).unwrap();
-        let earlier = earlier;
         let info = RunInfo::sample("one");
         let text = happened(&About::default(), &info, &run_verdict, None, Some(&earlier));
         assert_eq!(text.matches("kill n1").count(), 30);

@@ -72,7 +72,9 @@ mod settings;
 #[doc(hidden)]
 pub use checker_algorithms::{linearizability, transactions};
 #[doc(hidden)]
-pub use checker_base::{history, input, models, nemesis, report, specification, trace, verdict};
+pub use checker_base::{
+    history, import, input, models, nemesis, report, specification, trace, verdict,
+};
 #[doc(hidden)]
 pub use checker_history_checks as history_checks;
 #[doc(hidden)]

@@ -12,6 +12,7 @@ pub mod choice;
 pub mod escape;
 pub mod fixtures;
 pub mod history;
+pub mod import;
 pub mod input;
 pub mod logs;
 pub mod models;

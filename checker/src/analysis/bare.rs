@@ -4,7 +4,8 @@ use std::borrow::Cow;
 use std::path::Path;
 
 use checker_base::choice::{Choice, Rival};
-use checker_base::history::{History, mapping};
+use checker_base::history::History;
+use checker_base::import::mapping;
 use checker_base::models::Model;
 use checker_base::verdict::Verdict;
 use checker_history_checks::lease;

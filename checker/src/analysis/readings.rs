@@ -2,7 +2,8 @@
 
 use std::mem::discriminant;
 
-use checker_base::history::{History, Recorded, ValueId, is_read};
+use checker_base::history::{History, Recorded, ValueId};
+use checker_base::import::is_read;
 use checker_base::text::{describe_interval, describe_value, name};
 use rustc_hash::FxHashSet;
 

@@ -4,8 +4,8 @@
 //! `write 1` completes with 2. The client may have written 2, or recorded the server's response to
 //! writing 1. Either guess could give a wrong verdict, so the history is malformed.
 
-use checker_base::history::wrapper::outcome;
 use checker_base::history::{History, Outcome, ValueId, Values, View};
+use checker_base::import::wrapper::outcome;
 use checker_base::models::Model;
 use checker_base::models::names::{Meaning, implies_value, meaning, own_name};
 use checker_base::text::{describe_value, name};

@@ -9,8 +9,8 @@ mod probe;
 
 use std::borrow::Cow;
 
-use checker_base::history::wrapper::Wrappers;
 use checker_base::history::{History, Reading, Row, Rows, ValueId, field_name};
+use checker_base::import::wrapper::Wrappers;
 use checker_base::specification::Specification;
 
 use self::function::Function;

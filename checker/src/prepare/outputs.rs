@@ -1,7 +1,7 @@
 //! Reads the outputs of one-line operations as a built-in model means them.
 
-use checker_base::history::outputs::{Convention, of_object, of_set};
 use checker_base::history::{Completion, History, Recorded, ValueId, Values};
+use checker_base::import::outputs::{Convention, of_object, of_set};
 use checker_base::models::Model;
 use checker_base::models::names::meaning;
 

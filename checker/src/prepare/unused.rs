@@ -1,8 +1,8 @@
 //! Names the fields and options that a model does not use, so that none is dropped silently.
 
-use checker_base::history::mapping::is_note;
-use checker_base::history::wrapper::is_acknowledgement;
 use checker_base::history::{History, OUTPUT};
+use checker_base::import::mapping::is_note;
+use checker_base::import::wrapper::is_acknowledgement;
 use checker_base::models::Model;
 use checker_base::options::Options;
 use checker_base::text::name;

@@ -5,7 +5,8 @@ use std::fmt;
 use std::path::Path;
 
 use checker::Settings;
-use checker::history::mapping::{Draft, Key, Mapping, Rules};
+use checker::history::mapping::{Key, Mapping, Rules};
+use checker::import::mapping::Draft;
 use checker::verdict::Verdict;
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};

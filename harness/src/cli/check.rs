@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::analysis::{Analysis, Judgement, Limits, Settings};
-use checker::history::mapping::{self, DRAFT_HINT};
+use checker::import::mapping::{self, DRAFT_HINT};
 use checker::input::located;
 use checker::models::Family;
 use checker::transactions::Drawing;

@@ -4,7 +4,7 @@ use super::error_kind::error_kind;
 
 /// A table of at most 255 names. Number 0 means that there is no name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Names {
+pub(crate) struct Names {
     names: Vec<Box<str>>,
 }
 

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Number, Value};
 
 /// Parses JSON; every number that would be rounded becomes a text with the digits as written.
-pub(super) fn parse<T: DeserializeOwned>(json: &[u8]) -> serde_json::Result<T> {
+pub(crate) fn parse<T: DeserializeOwned>(json: &[u8]) -> serde_json::Result<T> {
     // Parse the original first, or a quoted number would be accepted where a string is expected.
     with_exact_numbers(serde_json::from_slice(json)?, json)
 }
@@ -21,13 +21,13 @@ pub(crate) fn parse_value(json: &str) -> Option<Value> {
 
 /// Returns a whole number that is not negative, also one that is written as `7.0`: pandas saves
 /// columns with gaps so.
-pub(super) fn natural(value: &Value) -> Option<u64> {
+pub(crate) fn natural(value: &Value) -> Option<u64> {
     let whole = value.as_f64().filter(|number| number.fract() == 0.0 && *number >= 0.0);
     value.as_u64().or_else(|| whole.map(|number| number as u64))
 }
 
 /// Corrects what was parsed from `json` if a number was rounded.
-pub(super) fn with_exact_numbers<T: DeserializeOwned>(
+pub(crate) fn with_exact_numbers<T: DeserializeOwned>(
     parsed: T,
     json: &[u8],
 ) -> serde_json::Result<T> {

@@ -1,6 +1,6 @@
 //! Operations and histories.
 
-pub(super) mod rows;
+pub(crate) mod rows;
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -104,20 +104,20 @@ pub fn is_observer(f: &str) -> bool {
 }
 
 /// Whether an operation is a change whose completion usually repeats its argument.
-pub(super) fn is_change(f: &str) -> bool {
+pub(crate) fn is_change(f: &str) -> bool {
     matches!(Access::of(f), Access::Store | Access::Extend | Access::Update | Access::Transaction)
 }
 
 /// A history: the operations of clients and the events of the fault injector.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    pub(super) operations: Vec<Operation>,
+    pub(crate) operations: Vec<Operation>,
     pub(super) nemesis: Vec<Event>,
     /// Operations that ended *info*: the index of each and the position of its completion, in the
     /// order of the completions.
     pub(super) infos: Vec<(u32, u32)>,
     /// The values on the two lines of each operation.
-    pub(super) recorded: Vec<Recorded>,
+    pub(crate) recorded: Vec<Recorded>,
     /// The other fields of lines, as a map for each line that has some, with the index of its
     /// operation. In the order of the events.
     pub(super) fields: Vec<(u32, ValueId)>,
@@ -131,8 +131,8 @@ pub struct History {
     #[doc(hidden)]
     pub rows: Option<Arc<Rows>>,
     /// Whether a model has read the outputs, so that those in a field are what it did not use.
-    pub(super) are_outputs_read: bool,
-    pub(super) values: Values,
+    pub(crate) are_outputs_read: bool,
+    pub(crate) values: Values,
     pub(super) functions: Names,
     pub(super) nodes: Names,
     pub(super) errors: Names,

@@ -13,6 +13,8 @@ pub struct Origin {
     pub is_mapped: bool,
     /// Whether the map has no rule for success.
     pub succeeds_by_default: bool,
+    /// The hidden fields in which the reader keeps its notes. They are not written.
+    pub(crate) notes: &'static [&'static str],
     /// The fields that the map declares irrelevant.
     pub(crate) ignored: Vec<String>,
     /// Whether the map has a `result` for deletes alone, so that no other field can be it.
@@ -33,7 +35,7 @@ pub struct Origin {
 
 impl Origin {
     /// Notes that operations with this error were read as *info* by default.
-    pub(super) fn note_status(&mut self, error: &str, may_be_success: bool) {
+    pub(crate) fn note_status(&mut self, error: &str, may_be_success: bool) {
         *self.statuses.entry(error_kind(error)).or_default() |= may_be_success;
     }
 

@@ -13,20 +13,20 @@ use super::{Event, EventType, Process, ValueId};
 
 /// An event of a client with interned names and values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ClientEvent {
-    pub(super) time: u64,
-    pub(super) process: u32,
-    pub(super) key: ValueId,
-    pub(super) value: ValueId,
-    pub(super) event_type: EventType,
-    pub(super) function: u8,
-    pub(super) node: u8,
-    pub(super) error: u8,
+pub(crate) struct ClientEvent {
+    pub(crate) time: u64,
+    pub(crate) process: u32,
+    pub(crate) key: ValueId,
+    pub(crate) value: ValueId,
+    pub(crate) event_type: EventType,
+    pub(crate) function: u8,
+    pub(crate) node: u8,
+    pub(crate) error: u8,
 }
 
 /// Builds a history event by event.
 #[derive(Debug, Default)]
-pub(super) struct Pairing {
+pub(crate) struct Pairing {
     pub(super) history: History,
     processes: ProcessStates,
     events: usize,
@@ -289,7 +289,7 @@ pub(super) struct Tables<'a> {
 }
 
 /// Converts a process number to 32 bits, or says that it is too large.
-pub(super) fn process_number(process: u64) -> Result<u32, String> {
+pub(crate) fn process_number(process: u64) -> Result<u32, String> {
     u32::try_from(process).map_err(|_| format!("process {process} is above 2^32 - 1"))
 }
 

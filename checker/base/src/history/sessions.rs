@@ -32,7 +32,7 @@ pub(super) fn of_line(event: &Event, line: &[u8]) -> Option<(u32, u32)> {
 
 /// The process to which the operations under another number belong.
 #[derive(Debug, Default)]
-pub(super) struct Continued(FxHashMap<u32, u32>);
+pub(crate) struct Continued(FxHashMap<u32, u32>);
 
 impl Continued {
     /// Notes that the operations under a number belong to a process.

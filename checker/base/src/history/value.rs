@@ -273,7 +273,7 @@ impl Values {
     }
 
     /// Returns the id of a text that is already in the table.
-    pub(super) fn known_text(&self, text: &[u8]) -> Option<ValueId> {
+    pub(crate) fn known_text(&self, text: &[u8]) -> Option<ValueId> {
         self.by_text.get(text).map(|place| ValueId(SCALAR | place))
     }
 

@@ -2,9 +2,10 @@
 //! deletes could both find the value of one put, and the history would pass.
 
 use checker_algorithms::linearizability;
-use checker_base::history::status::Hint;
-use checker_base::history::wrapper::{is_acknowledgement, is_empty};
-use checker_base::history::{History, Outcome, Part, Shape, ValueId};
+use checker_base::history::{History, Outcome, Shape, ValueId};
+use checker_base::import::Part;
+use checker_base::import::status::Hint;
+use checker_base::import::wrapper::{is_acknowledgement, is_empty};
 use checker_base::models::Model;
 use checker_base::models::names::implies_value;
 use checker_base::verdict::Verdict;

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker_base::history::status::{self, Hint};
-use checker_base::history::wrapper::is_empty;
 use checker_base::history::{Cause, EventType, FORBIDDEN, Outcome, Shape, field_name};
+use checker_base::import::status::{self, Hint};
+use checker_base::import::wrapper::is_empty;
 use checker_base::models::Model;
 use checker_base::text::describe_value;
 use checker_base::verdict::Verdict;

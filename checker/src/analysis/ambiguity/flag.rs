@@ -5,9 +5,10 @@
 //! operations have each value. They compare with *hits*: reads that found something, and so
 //! certainly succeeded.
 
-use checker_base::history::status::{self, Hint};
-use checker_base::history::wrapper::is_empty;
-use checker_base::history::{EventType, Part, Shape, ValueId};
+use checker_base::history::{EventType, Shape, ValueId};
+use checker_base::import::Part;
+use checker_base::import::status::{self, Hint};
+use checker_base::import::wrapper::is_empty;
 use checker_base::text::name;
 use rustc_hash::{FxHashMap, FxHashSet};
 

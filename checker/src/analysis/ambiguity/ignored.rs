@@ -1,7 +1,8 @@
 //! Collects the fields and parts of responses that no model read.
 
-use checker_base::history::mapping::{is_note, unused_fields};
-use checker_base::history::{OUTPUT, Part, Parts, Rows, Shape, ValueId, field_name};
+use checker_base::history::{OUTPUT, Rows, Shape, ValueId, field_name};
+use checker_base::import::mapping::{is_note, unused_fields};
+use checker_base::import::{Part, Parts};
 use checker_base::models::Model;
 use rustc_hash::FxHashMap;
 

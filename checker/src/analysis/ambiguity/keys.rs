@@ -1,8 +1,9 @@
 //! Ignored fields that may be the key, or a part of it. After `write 1` and `write 2`, `read 1` is
 //! stale, unless a column such as `path` says that the second write went to another object.
 
-use checker_base::history::wrapper::is_key;
-use checker_base::history::{History, Part, Row, Shape, ValueId};
+use checker_base::history::{History, Row, Shape, ValueId};
+use checker_base::import::Part;
+use checker_base::import::wrapper::is_key;
 use checker_base::verdict::Verdict;
 use rustc_hash::{FxHashMap, FxHashSet};
 

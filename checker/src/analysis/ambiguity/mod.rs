@@ -27,11 +27,11 @@ mod values;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use checker_base::history::mapping::{DRAFT_HINT, has_unused_fields, uncovered};
 use checker_base::history::{
-    Completion, History, Layout, Operation, Outcome, Part, Reading, Row, Rows, ValueId, Values,
-    View, is_read,
+    Completion, History, Layout, Operation, Outcome, Reading, Row, Rows, ValueId, Values, View,
 };
+use checker_base::import::mapping::{DRAFT_HINT, has_unused_fields, uncovered};
+use checker_base::import::{Part, is_read};
 use checker_base::models::Model;
 use checker_base::models::names::{implies_value, own_name};
 use checker_base::text::describe_value;

@@ -1,8 +1,9 @@
 //! Finds other readings of the responses from which the reader inferred an outcome or a token.
 
-use checker_base::history::status::{self, Hint};
-use checker_base::history::wrapper::Wrappers;
-use checker_base::history::{Outcome, Part, Rows, Shape, ValueId};
+use checker_base::history::{Outcome, Rows, Shape, ValueId};
+use checker_base::import::Part;
+use checker_base::import::status::{self, Hint};
+use checker_base::import::wrapper::Wrappers;
 use checker_base::models::Model;
 use rustc_hash::FxHashSet;
 

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use checker_base::history::wrapper::{is_acknowledgement, is_empty};
-use checker_base::history::{Part, ValueId};
+use checker_base::history::ValueId;
+use checker_base::import::Part;
+use checker_base::import::wrapper::{is_acknowledgement, is_empty};
 use checker_base::models::Model::{CasRegister, Counter, Kv, Register};
 use checker_base::text::name;
 use rustc_hash::FxHashSet;

@@ -2,9 +2,10 @@
 
 use std::mem::{Discriminant, discriminant};
 
-use checker_base::history::status::Hint;
-use checker_base::history::wrapper::is_empty;
-use checker_base::history::{Access, Outcome, Part, Shape, ValueId, field_name};
+use checker_base::history::{Access, Outcome, Shape, ValueId, field_name};
+use checker_base::import::Part;
+use checker_base::import::status::Hint;
+use checker_base::import::wrapper::is_empty;
 use checker_base::models::Model;
 use checker_base::text::name;
 use rustc_hash::FxHashSet;

@@ -3,10 +3,10 @@
 //! An output such as `"failed"` may be the outcome of the operation or its result. The
 //! specification decides: it is probed with the first operations of each function.
 
-use checker_base::history::wrapper::{Wrappers, outcome};
 use checker_base::history::{
     Completion, EventType, Layout, Outcome, Row, ValueId, Values, is_observer,
 };
+use checker_base::import::wrapper::{Wrappers, outcome};
 use checker_base::specification::Specification;
 use rustc_hash::FxHashSet;
 use serde_json::Value;

@@ -44,7 +44,7 @@ const READABLE: &str = "supported formats are JSON (lines or an array), Jepsen's
 
 impl Error {
     /// Adds what can be read to the error for a file that looks like none of it.
-    pub(super) fn with_readable_forms(self) -> Self {
+    pub(crate) fn with_readable_forms(self) -> Self {
         match self {
             Self::Line { path, line, reason } => {
                 Self::Line { path, line, reason: format!("{reason}; {READABLE}") }

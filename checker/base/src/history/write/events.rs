@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 use rustc_hash::FxHashMap;
 use serde_json::{Map, Value};
 
-use super::super::mapping::is_note;
 use super::super::{
     Cause, Event, EventType, History, NEVER, Outcome, Process, Recorded, ValueId, View, is_change,
 };
@@ -46,7 +45,7 @@ pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)
                 let own = if is_last { fields.remove(&(place as usize)) } else { None };
                 let mut fields = own.unwrap_or_default();
                 fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
-                fields.retain(|name, _| !history.origin.is_mapped || !is_note(name));
+                fields.retain(|name, _| !history.origin.notes.contains(&name.as_str()));
                 if is_last && let Some(cause) = operation.recorded_cause() {
                     fields.insert(Cause::FIELD.into(), cause.name().into());
                 }

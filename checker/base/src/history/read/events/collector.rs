@@ -21,7 +21,7 @@ use super::partial_event::PartialEvent;
 use crate::history::clients::{ClientTable, Naming};
 use crate::history::names::NONE;
 use crate::history::operation::Malformed;
-use crate::history::operation::rows::Layout;
+use crate::history::operation::rows::{Layout, Rows};
 use crate::history::origin::Origin;
 use crate::history::pairing::{ClientEvent, Pairing, Tables, numbered};
 use crate::history::read::error::Error;
@@ -294,8 +294,9 @@ impl<'a> Collector<'a> {
         }
     }
 
-    /// Builds the history.
-    pub(crate) fn history(mut self) -> Result<History, Error> {
+    /// Builds the history. If completions have outputs as their values, also returns the rows from
+    /// which their meaning is yet to be read.
+    pub(crate) fn finish(mut self) -> Result<(History, Option<Rows>), Error> {
         if let Some(name) = self.missing_fields.first() {
             return Err(self.no_event(
                 Place::row(1),
@@ -329,12 +330,10 @@ impl<'a> Collector<'a> {
         let mut history = self.pairing.finish_file(self.clients);
         let malformed = |malformed| Error::Malformed { path: self.path.into(), malformed };
         continued.apply(&mut history).map_err(malformed)?;
-        if let Some(layout) = self.layout {
-            let rows = history
-                .to_rows(layout, |place| (history.recorded[place].response, has_outcomes[place]));
-            history.read_outputs_by_name(rows).map_err(malformed)?;
-        }
-        Ok(history)
+        let rows = self.layout.map(|layout| {
+            history.to_rows(layout, |place| (history.recorded[place].response, has_outcomes[place]))
+        });
+        Ok((history, rows))
     }
 
     /// Pairs the events. Returns for each operation whether the file says how it ended.

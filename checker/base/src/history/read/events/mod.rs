@@ -1,8 +1,8 @@
 //! Collects the events of a file, orders them, and pairs them into a history.
 
-pub(super) mod collected;
-pub(super) mod collector;
-pub(super) mod last_line;
-pub(super) mod order;
-pub(super) mod partial_event;
+pub(crate) mod collected;
+pub(crate) mod collector;
+pub(crate) mod last_line;
+pub(crate) mod order;
+pub(crate) mod partial_event;
 mod sessions;

@@ -8,10 +8,10 @@ use std::os::unix::fs::FileExt;
 use rayon::prelude::*;
 use serde_json::{Map, Value};
 
-use super::decompress::Input;
 use crate::history::operation::Malformed;
 use crate::history::pairing::{ClientEvent, Pairing, Tables, numbered};
 use crate::history::read::error::reason;
+use crate::history::read::syntax::encoding::Stream;
 use crate::history::read::syntax::line::{self, ChunkTables};
 use crate::history::sessions;
 use crate::history::{Event, Process, ValueId};
@@ -24,6 +24,14 @@ const STRIDE: usize = 64 << 10;
 
 /// The usual length of a line, from which the number of events of a chunk is estimated.
 const USUAL_LINE_BYTES: usize = 80;
+
+/// The bytes of a history.
+pub(crate) enum Input {
+    /// Plain JSON lines of this length, which several threads read at once.
+    File(File, u64),
+    /// Anything else is read from front to back.
+    Stream(Stream),
+}
 
 /// Splits an input into chunks.
 pub(crate) struct Source {

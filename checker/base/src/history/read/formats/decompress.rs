@@ -1,6 +1,5 @@
-//! Opens a history and decompresses it.
+//! Decompresses a file.
 
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
@@ -11,45 +10,10 @@ use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 use super::foreign;
-use super::form::{Form, PREFIX_BYTES};
 use crate::history::Compression;
-use crate::history::read::options::field_map::FieldMap;
 use crate::history::read::syntax::encoding;
 use crate::history::read::syntax::encoding::{Newlines, Stream};
 use crate::input::{self, InputLimits, Limited};
-
-/// The bytes of a history.
-pub(crate) enum Input {
-    /// Plain JSON lines of this length, which several threads read at once.
-    File(File, u64),
-    /// Anything else is read from front to back.
-    Stream(Stream),
-}
-
-/// Opens a file or a pipe and detects its form from the first bytes; none if it is not known.
-pub(crate) fn open(
-    path: &Path,
-    limits: &InputLimits,
-    map: &FieldMap,
-) -> io::Result<(Option<Form>, Input)> {
-    let mut file = input::open(path, limits)?;
-    let metadata = file.metadata()?;
-    let prefix = read_prefix(&mut file)?;
-    if metadata.is_file() && compression(&prefix) == Compression::None {
-        let form = Form::of(&prefix, map);
-        let length = metadata.len();
-        let bytes_max = bytes_max(form.as_ref(), limits);
-        if length > bytes_max {
-            return Err(input::too_large(bytes_max));
-        }
-        if matches!(form, Some(Form::JsonLines)) && !encoding::ends_lines_with_returns(&prefix) {
-            return Ok((form, Input::File(file, length)));
-        }
-    }
-
-    // A pipe cannot be rewound, so the prefix is put back in front of the rest.
-    decompressed(compression(&prefix), io::Cursor::new(prefix).chain(file), limits, map)
-}
 
 /// Reads a whole file into memory, decompressed.
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
@@ -58,37 +22,20 @@ pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
         return Ok(compressed);
     }
     let mut bytes = Vec::new();
-    if let (_, Input::Stream(stream)) = of_bytes(&compressed)? {
-        Limited::new(stream, limits.bytes_in_memory).read_to_end(&mut bytes)?;
-    }
+    let text = text(io::Cursor::new(compressed), limits)?;
+    Limited::new(text, limits.bytes_in_memory).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-/// Detects the form of a text in memory.
-pub(crate) fn of_bytes(bytes: &[u8]) -> io::Result<(Option<Form>, Input)> {
-    decompressed(
-        compression(bytes),
-        io::Cursor::new(bytes.to_vec()),
-        &InputLimits::default(),
-        &FieldMap::default(),
-    )
-}
-
-/// JSON lines are read in chunks. All other forms are collected before they are checked.
-fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
-    match form {
-        None | Some(Form::JsonLines) => limits.bytes,
-        Some(_) => limits.bytes_in_memory,
-    }
-}
-
-/// Converts the input to a stream of UTF-8 within the limits, and detects its form.
-fn decompressed(
-    compression: Compression,
-    compressed: impl Read + Send + 'static,
+/// Converts the input to a stream of UTF-8 within the limits.
+pub(crate) fn text(
+    mut input: impl Read + Send + 'static,
     limits: &InputLimits,
-    map: &FieldMap,
-) -> io::Result<(Option<Form>, Input)> {
+) -> io::Result<Stream> {
+    // A pipe cannot be rewound, so the prefix is put back in front of the rest.
+    let prefix = read_prefix(&mut input)?;
+    let compression = compression(&prefix);
+    let compressed = io::Cursor::new(prefix).chain(input);
     let compressed_bytes = Arc::new(AtomicU64::new(0));
     let compressed = Counted { inner: compressed, count: compressed_bytes.clone() };
     // A compressed file may go on for ever without decompressing to anything.
@@ -107,16 +54,10 @@ fn decompressed(
     };
 
     let mut stream = encoding::to_utf8(stream)?;
-    let mut prefix = read_prefix(&mut stream)?;
-    if encoding::ends_lines_with_returns(&prefix) {
-        stream = Box::new(Newlines(io::Cursor::new(prefix).chain(stream)));
-        prefix = read_prefix(&mut stream)?;
-    }
-
-    let form = Form::of(&prefix, map);
-    let bytes_max = bytes_max(form.as_ref(), limits);
+    let prefix = read_prefix(&mut stream)?;
+    let has_returns = encoding::ends_lines_with_returns(&prefix);
     let whole = io::Cursor::new(prefix).chain(stream);
-    Ok((form, Input::Stream(Box::new(Limited::new(whole, bytes_max)))))
+    Ok(if has_returns { Box::new(Newlines(whole)) } else { Box::new(whole) })
 }
 
 /// Counts the bytes that are read from a compressed file.
@@ -178,8 +119,11 @@ fn explain_truncation(error: io::Error) -> io::Error {
 /// The size of the buffer for compressed bytes.
 const BUFFER_BYTES: usize = 256 << 10;
 
+/// How many bytes are looked at to detect the form.
+const PREFIX_BYTES: usize = 4096;
+
 /// Reads the bytes that show the form. Fails with advice if they show an unsupported format.
-fn read_prefix(input: &mut impl Read) -> io::Result<Vec<u8>> {
+pub(crate) fn read_prefix(input: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut prefix = Vec::with_capacity(PREFIX_BYTES);
     input.take(PREFIX_BYTES as u64).read_to_end(&mut prefix)?;
     match foreign::advice(&prefix) {
@@ -189,7 +133,7 @@ fn read_prefix(input: &mut impl Read) -> io::Result<Vec<u8>> {
 }
 
 /// Detects the compression from the magic numbers of RFC 1952 and RFC 8878.
-fn compression(prefix: &[u8]) -> Compression {
+pub(crate) fn compression(prefix: &[u8]) -> Compression {
     match prefix {
         [0x1f, 0x8b, ..] => Compression::Gzip,
         // pzstd begins with a frame that is skipped.

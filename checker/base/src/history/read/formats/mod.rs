@@ -1,12 +1,8 @@
-//! Opens a file, detects its form, and has a reader for each form.
+//! Decompresses a file, and has a reader for the native form and for each of Jepsen's.
 
-pub(super) mod chunk;
-pub(super) mod csv;
-pub(super) mod decompress;
-pub(super) mod edn_events;
+pub(crate) mod chunk;
+pub(crate) mod decompress;
+pub(crate) mod edn_events;
 mod foreign;
-pub(super) mod form;
-pub(super) mod log;
-pub(super) mod objects;
-mod quotes;
-mod thousands;
+pub(crate) mod json_lines;
+pub(crate) mod log;

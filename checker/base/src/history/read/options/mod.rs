@@ -1,5 +1,5 @@
 //! What the user says about a file: limits, names of fields, or a map.
 
-pub(super) mod field_map;
-pub(super) mod read_options;
-pub(super) mod rules;
+pub(crate) mod field_map;
+pub(crate) mod read_options;
+pub mod rules;

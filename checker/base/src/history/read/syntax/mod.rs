@@ -1,6 +1,6 @@
 //! Decodes text, and parses EDN values and JSON lines.
 
-pub(super) mod edn;
-pub(super) mod encoding;
-pub(super) mod line;
-pub(super) mod text;
+pub(crate) mod edn;
+pub(crate) mod encoding;
+pub(crate) mod line;
+pub(crate) mod text;

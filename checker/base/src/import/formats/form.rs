@@ -4,9 +4,9 @@
 use serde_json::{Map, Value};
 
 use super::csv::Head;
-use super::log;
+use crate::history::read::formats::log;
 use crate::history::read::options::field_map::FieldMap;
-use crate::history::read::records::calls::Calls;
+use crate::import::records::calls::Calls;
 
 /// The form of a history.
 #[derive(Debug)]
@@ -24,9 +24,6 @@ pub(crate) enum Form {
     /// A table: CSV.
     Table(Head),
 }
-
-/// How many bytes are looked at to detect the form.
-pub(crate) const PREFIX_BYTES: usize = 4096;
 
 /// Recognises a form from the first bytes of a text.
 type Recogniser = fn(&[u8], &FieldMap) -> Option<Form>;

@@ -29,7 +29,7 @@ use crate::history::read::error::Error;
 use crate::history::read::events::collector::Collector;
 use crate::history::read::events::last_line::LastWord;
 use crate::history::read::options::read_options::{ReadOptions, Tuples};
-pub use crate::history::read::options::rules::{Call, Comparison, Key, Mapping, Rules, Term};
+use crate::history::read::options::rules::{Key, Mapping, Term};
 use crate::history::read::syntax::text::{Place, no_event};
 
 /// How many records are parsed while the previous ones are evaluated.
@@ -56,7 +56,9 @@ impl Mapping {
         drop(records);
 
         collector.expect_whole_floats();
-        let mut history = collector.history()?;
+        // The rules say what each result is, so there are no rows to interpret.
+        let (mut history, _) = collector.finish()?;
+        history.origin.notes = notes::ALL;
         let warnings = [dropped_line, unused::warning(&history), coverage::warning(&history)];
         history.origin.warnings.extend(warnings.into_iter().flatten());
         Ok(history)

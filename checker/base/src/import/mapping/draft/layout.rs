@@ -6,11 +6,11 @@ use serde_json::Value;
 
 use super::document::{Draft, describe_tie};
 use super::sample::{Field, fields, time, with_role};
-use crate::history::read::interpretation::fields::Role;
-use crate::history::read::interpretation::moment;
-use crate::history::read::records::calls::{CALLS, IDS, TIMES, is_one};
 use crate::history::read::syntax::edn::words;
 use crate::history::{Access, field_name, is_observer};
+use crate::import::interpretation::fields::Role;
+use crate::import::interpretation::moment;
+use crate::import::records::calls::{CALLS, IDS, TIMES, is_one};
 
 /// A field with more values is an identifier, and not the name of the operation.
 const OPERATIONS_MAX: usize = 24;

@@ -19,9 +19,13 @@ pub(super) const MISTYPED: &str = "mistyped_values";
 /// Marks a `mismatch` that may be a failed request.
 pub(super) const UNSURE_MISMATCH: &str = "unsure_mismatch";
 
+/// The names of all notes.
+pub(super) const ALL: &[&str] =
+    &[UNUSED, USED_ELSEWHERE, UNNAMED, LOOSELY_TESTED, MISTYPED, UNSURE_MISMATCH];
+
 /// Whether a field of a mapped history is a note.
 pub fn is_note(field: &str) -> bool {
-    [UNUSED, USED_ELSEWHERE, UNNAMED, LOOSELY_TESTED, MISTYPED, UNSURE_MISMATCH].contains(&field)
+    ALL.contains(&field)
 }
 
 /// Lists the notes of one kind: the operation, the name of the field, and its value.

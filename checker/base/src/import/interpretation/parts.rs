@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 
 use super::wrapper::is_output;
-use super::{Shape, ValueId, Values, field_name};
 use crate::escape::name;
+use crate::history::{Shape, ValueId, Values, field_name};
 
 /// How many parts are examined, the most frequent first. More are the keys of data.
 const PARTS_MAX: usize = 64;

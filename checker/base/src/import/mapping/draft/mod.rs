@@ -18,9 +18,9 @@ use self::sample::{RECORDS_MAX, Sample};
 use crate::escape::{describe_value, escaped};
 use crate::history::field_name;
 use crate::history::read::error::Error;
-use crate::history::read::formats::decompress;
-use crate::history::read::formats::form::Form;
 use crate::history::read::options::field_map::FieldMap;
+use crate::import::formats::form::Form;
+use crate::import::formats::open;
 use crate::input::InputLimits;
 
 /// Tells the user how to get a draft.
@@ -34,7 +34,7 @@ const VALUES_MAX: usize = 6;
 
 /// Whether a regular file is JSON or CSV in no native format.
 pub fn may_need_map(path: &Path, limits: &InputLimits) -> bool {
-    let form = || decompress::open(path, limits, &FieldMap::default()).map(|(form, _)| form);
+    let form = || open::file(path, limits, &FieldMap::default()).map(|(form, _)| form);
     path.is_file() && matches!(form(), Ok(None | Some(Form::Objects | Form::Table(_))))
 }
 

@@ -9,10 +9,10 @@ use serde_json::Value;
 
 use super::notes::{self, LOOSELY_TESTED, MISTYPED, UNNAMED, UNSURE_MISMATCH};
 use crate::escape::{describe_value, name};
-use crate::history::read::interpretation::column::is_read;
-use crate::history::read::interpretation::status;
-use crate::history::read::interpretation::wrapper::is_empty;
 use crate::history::{EventType, History, Outcome, Shape, ValueId};
+use crate::import::interpretation::column::is_read;
+use crate::import::interpretation::status;
+use crate::import::interpretation::wrapper::is_empty;
 
 /// How many values a message shows.
 const SHOWN_MAX: usize = 8;

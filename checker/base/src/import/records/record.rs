@@ -9,11 +9,11 @@ use serde_json::{Map, Value};
 use crate::history::clients::Naming;
 use crate::history::operation::rows::Layout;
 use crate::history::origin::Origin;
-use crate::history::read::interpretation::fields::{Fields, Role};
-use crate::history::read::interpretation::status;
 use crate::history::read::options::field_map::FieldMap;
 use crate::history::read::syntax::edn::words;
 use crate::history::{Event, EventType, Process, field_name};
+use crate::import::interpretation::fields::{Fields, Role};
+use crate::import::interpretation::status;
 
 /// The values of a line, from which each is taken once.
 pub(crate) struct Record {

@@ -7,11 +7,11 @@ use serde_json::Value;
 use super::document::{Draft, describe_tie};
 use super::layout::{Group, is_known, usual_name};
 use super::sample::{Field, fields, is_empty, with_role};
-use crate::history::read::interpretation::column::is_read;
-use crate::history::read::interpretation::fields::Role;
-use crate::history::read::interpretation::status::{self, Hint};
-use crate::history::read::records::record::is_expected;
 use crate::history::{Access, field_name, is_observer};
+use crate::import::interpretation::column::is_read;
+use crate::import::interpretation::fields::Role;
+use crate::import::interpretation::status::{self, Hint};
+use crate::import::records::record::is_expected;
 
 /// Where the operations of a file have their data.
 pub(super) struct Data<'a> {

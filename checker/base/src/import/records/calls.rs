@@ -10,13 +10,13 @@ use crate::history::clients::{ClientTable, Naming};
 use crate::history::origin::Origin;
 use crate::history::read::events::collector::{Collector, Line};
 use crate::history::read::events::order::NO_TIME;
-use crate::history::read::interpretation::fields::Role;
-use crate::history::read::interpretation::times::Times;
-use crate::history::read::interpretation::{moment, status};
 use crate::history::read::options::field_map::FieldMap;
 use crate::history::read::syntax::edn::words;
 use crate::history::read::syntax::text::Place;
 use crate::history::{Event, EventType, Process, field_name};
+use crate::import::interpretation::fields::Role;
+use crate::import::interpretation::times::Times;
+use crate::import::interpretation::{moment, status};
 
 /// The names of the field that distinguishes a call from a return.
 const KINDS: [&str; 6] = ["kind", "event", "event_type", "event_kind", "phase", "type"];

@@ -9,10 +9,10 @@ use super::document::Draft;
 use super::layout::Group;
 use super::sample::{Field, fields, is_empty, with_role};
 use crate::history::EventType;
-use crate::history::read::interpretation::column::is_read;
-use crate::history::read::interpretation::fields::Role;
-use crate::history::read::interpretation::status::{self, Hint};
 use crate::history::read::syntax::edn::words;
+use crate::import::interpretation::column::is_read;
+use crate::import::interpretation::fields::Role;
+use crate::import::interpretation::status::{self, Hint};
 
 /// How many values of a status a draft classifies. The check of the map names any others.
 const STATUSES_MAX: usize = 32;

@@ -13,13 +13,13 @@ use crate::history::pairing::{ClientEvent, process_number};
 use crate::history::read::events::collected::Collected;
 use crate::history::read::events::collector::Collector;
 use crate::history::read::events::order::NO_TIME;
-use crate::history::read::interpretation::column::is_read;
-use crate::history::read::interpretation::{moment, status};
 use crate::history::read::options::rules::{Key, Mapping, Rules};
-use crate::history::read::records::calls::Processes;
 use crate::history::read::syntax::line::ChunkTables;
 use crate::history::read::syntax::text::Place;
 use crate::history::{EventType, FORBIDDEN, ValueId};
+use crate::import::interpretation::column::is_read;
+use crate::import::interpretation::{moment, status};
+use crate::import::records::calls::Processes;
 
 /// The events of the records so far.
 pub(super) struct Events<'m> {

@@ -14,12 +14,12 @@ use crate::history::number;
 use crate::history::read::error::Error;
 use crate::history::read::events::collector::Collector;
 use crate::history::read::events::last_line::{LastWord, may_become_mismatch};
-use crate::history::read::interpretation::fields::{Fields, Role};
 use crate::history::read::options::field_map::FieldMap;
-use crate::history::read::records::calls::Calls;
-use crate::history::read::records::entries::Entries;
-use crate::history::read::records::record::Record;
 use crate::history::read::syntax::text::{Place, no_event};
+use crate::import::interpretation::fields::{Fields, Role};
+use crate::import::records::calls::Calls;
+use crate::import::records::entries::Entries;
+use crate::import::records::record::Record;
 
 /// Column separators: of CSV, of CSV with decimal commas, and of cells copied from a spreadsheet.
 const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];

@@ -9,12 +9,13 @@ use serde_json::value::RawValue;
 use super::paths::{Paths, expression};
 use super::span::{Span, newlines};
 use crate::history::read::error::{Error, reason};
-use crate::history::read::formats::csv;
-use crate::history::read::formats::decompress::{self, Input};
-use crate::history::read::formats::form::Form;
+use crate::history::read::formats::chunk::Input;
 use crate::history::read::options::rules::Mapping;
 use crate::history::read::syntax::edn::Cursor;
 use crate::history::read::syntax::text::{Place, SyntaxError, no_event};
+use crate::import::formats::csv;
+use crate::import::formats::form::Form;
+use crate::import::formats::open;
 use crate::input::{InputLimits, Limited};
 
 const UNSUPPORTED: &str = "a map reads JSON, EDN, and CSV with at least three columns";
@@ -195,7 +196,7 @@ impl<'a> Records<'a> {
 }
 
 fn load(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form>, String)> {
-    let (form, Input::Stream(stream)) = decompress::open(path, limits, &Mapping::default().into())?
+    let (form, Input::Stream(stream)) = open::file(path, limits, &Mapping::default().into())?
     else {
         unreachable!("with a mapping, no file is taken for native JSON lines");
     };

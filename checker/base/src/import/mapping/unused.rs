@@ -4,9 +4,10 @@ use rustc_hash::FxHashSet;
 
 use super::coverage::reads_with_a_value;
 use super::notes::{self, UNUSED, USED_ELSEWHERE};
-use crate::history::read::interpretation::fields::Role;
-use crate::history::read::interpretation::wrapper::{is_empty, is_output};
-use crate::history::{History, Part, Parts, ValueId};
+use crate::history::{History, ValueId};
+use crate::import::interpretation::fields::Role;
+use crate::import::interpretation::parts::{Part, Parts};
+use crate::import::interpretation::wrapper::{is_empty, is_output};
 
 /// Whether some operation has a field that the map does not use for it.
 pub fn has_unused_fields(history: &History) -> bool {

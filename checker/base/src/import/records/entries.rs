@@ -8,9 +8,9 @@ use super::operations::Operations;
 use super::record::{Record, Records};
 use crate::history::read::events::collector::Collector;
 use crate::history::read::events::partial_event::PartialEvent;
-use crate::history::read::interpretation::fields::Role;
 use crate::history::read::options::field_map::FieldMap;
 use crate::history::read::syntax::text::Place;
+use crate::import::interpretation::fields::Role;
 
 /// The fields of a native event, whose meaning is not inferred.
 const NATIVE: [&str; 11] =

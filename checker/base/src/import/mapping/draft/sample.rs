@@ -11,10 +11,10 @@ use super::super::paths::expression;
 use super::super::records::Records;
 use crate::history::field_name;
 use crate::history::read::error::Error;
-use crate::history::read::interpretation::fields::{Fields, Role};
-use crate::history::read::interpretation::moment;
 use crate::history::read::options::field_map::FieldMap;
 use crate::history::read::syntax::text::{Place, no_event};
+use crate::import::interpretation::fields::{Fields, Role};
+use crate::import::interpretation::moment;
 use crate::input::InputLimits;
 
 /// How many records a draft examines.

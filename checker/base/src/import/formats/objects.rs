@@ -5,8 +5,8 @@ use serde_json::{Map, Value};
 use crate::history::number;
 use crate::history::read::error::{Error, reason};
 use crate::history::read::events::collector::Collector;
-use crate::history::read::records::entries::Entries;
 use crate::history::read::syntax::text::{Place, SyntaxError, Text};
+use crate::import::records::entries::Entries;
 
 /// Reads all objects of a text.
 pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<(), Error> {

@@ -7,12 +7,12 @@ use serde_json::Value;
 use super::record::{Clients, Record};
 use crate::history::clients::ClientTable;
 use crate::history::read::events::collector::{Collector, Line};
-use crate::history::read::interpretation::column::is_read;
-use crate::history::read::interpretation::fields::Role;
-use crate::history::read::interpretation::times::Times;
-use crate::history::read::interpretation::{moment, status};
 use crate::history::read::syntax::text::Place;
 use crate::history::{Event, EventType};
+use crate::import::interpretation::column::is_read;
+use crate::import::interpretation::fields::Role;
+use crate::import::interpretation::times::Times;
+use crate::import::interpretation::{moment, status};
 
 /// Converts operations to events.
 #[derive(Debug, Default)]

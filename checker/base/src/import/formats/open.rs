@@ -1,0 +1,63 @@
+//! Opens a history, and detects its form.
+
+use std::io::{self, Read};
+use std::path::Path;
+
+use super::form::Form;
+use crate::history::read::formats::chunk::Input;
+use crate::history::read::formats::decompress::{self, compression, read_prefix};
+use crate::history::read::syntax::encoding;
+use crate::history::{Compression, FieldMap};
+use crate::input::{self, InputLimits, Limited};
+
+/// Opens a file or a pipe and detects its form from the first bytes; none if it is not known.
+pub(crate) fn file(
+    path: &Path,
+    limits: &InputLimits,
+    map: &FieldMap,
+) -> io::Result<(Option<Form>, Input)> {
+    let mut file = input::open(path, limits)?;
+    let metadata = file.metadata()?;
+    let prefix = read_prefix(&mut file)?;
+    if metadata.is_file() && compression(&prefix) == Compression::None {
+        let form = Form::of(&prefix, map);
+        let length = metadata.len();
+        let bytes_max = bytes_max(form.as_ref(), limits);
+        if length > bytes_max {
+            return Err(input::too_large(bytes_max));
+        }
+        if matches!(form, Some(Form::JsonLines)) && !encoding::ends_lines_with_returns(&prefix) {
+            return Ok((form, Input::File(file, length)));
+        }
+    }
+
+    // A pipe cannot be rewound, so the prefix is put back in front of the rest.
+    stream(io::Cursor::new(prefix).chain(file), limits, map)
+}
+
+/// Detects the form of a text in memory.
+pub(crate) fn bytes(bytes: &[u8]) -> io::Result<(Option<Form>, Input)> {
+    stream(io::Cursor::new(bytes.to_vec()), &InputLimits::default(), &FieldMap::default())
+}
+
+/// Converts the input to a stream of UTF-8 within the limits, and detects its form.
+fn stream(
+    input: impl Read + Send + 'static,
+    limits: &InputLimits,
+    map: &FieldMap,
+) -> io::Result<(Option<Form>, Input)> {
+    let mut text = decompress::text(input, limits)?;
+    let prefix = read_prefix(&mut text)?;
+    let form = Form::of(&prefix, map);
+    let bytes_max = bytes_max(form.as_ref(), limits);
+    let whole = io::Cursor::new(prefix).chain(text);
+    Ok((form, Input::Stream(Box::new(Limited::new(whole, bytes_max)))))
+}
+
+/// JSON lines are read in chunks. All other forms are collected before they are checked.
+fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
+    match form {
+        None | Some(Form::JsonLines) => limits.bytes,
+        Some(_) => limits.bytes_in_memory,
+    }
+}

@@ -12,6 +12,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{Mode, OFlags};
 use rustix::pipe::SpliceFlags;
 
+use crate::encoding::decode;
+
 /// How much a reader accepts. What exceeds a limit is refused, never cut short.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -92,13 +94,13 @@ fn has_writer(pipe: &File) -> io::Result<bool> {
     Ok(rustix::pipe::tee(pipe, &copy, 1, SpliceFlags::NONBLOCK) != Ok(0))
 }
 
-/// Reads a whole file into memory.
+/// Reads a whole file into memory, decoded.
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
     let file = open(path, limits)?;
     let mut bytes = Vec::new();
     let expected_bytes = file.metadata()?.len().min(limits.bytes_in_memory);
     bytes.try_reserve(usize::try_from(expected_bytes).unwrap_or(0))?;
-    Limited::new(file, limits.bytes_in_memory).read_to_end(&mut bytes)?;
+    decode(Limited::new(file, limits.bytes_in_memory)).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 

@@ -9,6 +9,7 @@
 
 pub mod bounded_file;
 pub mod choice;
+pub mod encoding;
 pub mod escape;
 pub mod fixtures;
 pub mod history;

@@ -296,35 +296,100 @@ fn times_decide_where_the_lines_are_not_in_order() {
     check_wrong(far.replace(", :time 700", ""), "line 4: it has no time");
 }
 
-#[test]
-fn texts_of_windows_are_read() {
-    let text = "client,op,start,end\n0,read,1,2\n";
-    let expected = ["0 read - null ok 1 2"];
-    let units = || text.encode_utf16();
-    check(format!("\u{feff}{text}"), &expected);
-    check(units().flat_map(u16::to_be_bytes).collect::<Vec<_>>(), &expected);
-    check([vec![0xff, 0xfe], units().flat_map(u16::to_le_bytes).collect()].concat(), &expected);
+/// The same write and read of `café` in every form.
+fn every_form() -> [String; 6] {
+    let json = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"write","value":"café"}
+{"index":1,"time":2,"process":0,"type":"ok","f":"write","value":"café"}
+{"index":2,"time":3,"process":0,"type":"invoke","f":"read"}
+{"index":3,"time":4,"process":0,"type":"ok","f":"read","value":"café"}
+"#;
+    let objects = r#"{"op":"write","value":"café","start":1,"end":2}
+{"op":"read","value":"café","start":3,"end":4}
+"#;
+    let edn = r#"{:type :invoke, :f :write, :value "café", :process 0}
+{:type :ok, :f :write, :value "café", :process 0} ; a comment
+{:type :invoke, :f :read, :process 0}
+{:type :ok, :f :read, :value "café", :process 0}
+"#;
+    let text = "0\t:invoke\t:write\t\"café\"\n0\t:ok\t:write\t\"café\"\n\
+                0\t:invoke\t:read\tnil\n0\t:ok\t:read\t\"café\"\n";
+    let log = text.replace("0\t", "INFO  jepsen.util - 0\t");
+    let table = "op,value,start,end\nwrite,café,1,2\nread,café,3,4\n";
+    [json, objects, edn, text, &log, table].map(String::from)
+}
+
+/// Returns the values of the operations, from memory and from a file. Several threads may read
+/// that without the decoder.
+fn values_by_each_reader(bytes: &[u8]) -> [Result<Vec<String>, String>; 2] {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, bytes).unwrap();
+    [History::from_bytes(bytes, Tuples::Detect, file.path()), History::read(file.path())].map(
+        |it| {
+            let history = it.map_err(|error| error.to_string())?;
+            Ok(history.views().map(|view| view.value().to_string()).collect())
+        },
+    )
+}
+
+fn utf16(text: &str, order: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(order).collect()
 }
 
 #[test]
-fn lines_may_end_with_a_carriage_return_alone() {
-    let json = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"read"}
-{"index":1,"time":2,"process":0,"type":"ok","f":"read","value":3}
-"#;
-    let text = "0\t:invoke\t:read\tnil\n0\t:ok\t:read\t3\n";
-    let log = text.replace("0\t", "INFO  jepsen.util - 0\t");
-    let edn =
-        "{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :value 3, :process 0}\n";
-    let operations = "op,value,start,end\nread,3,1,2\n";
-    for text in [json, text, &log, edn, operations] {
-        let of_a_mac = text.replace('\n', "\r");
-        assert_eq!(read(&of_a_mac), read(text), "{text}");
-        assert_eq!(read(text).unwrap().len(), 1, "{text}");
-        // From a file, whose lines several threads may read.
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), &of_a_mac).unwrap();
-        assert_eq!(History::read(file.path()).unwrap().operations().len(), 1, "{text}");
+fn texts_of_windows_are_read() {
+    for text in every_form() {
+        let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+        let little = utf16(&marked, u16::to_le_bytes);
+        let big = utf16(&marked, u16::to_be_bytes);
+        let unmarked = text.replace('\n', "\r\n");
+        for bytes in [text.as_bytes(), unmarked.as_bytes(), marked.as_bytes(), &little, &big] {
+            for values in values_by_each_reader(bytes) {
+                assert_eq!(values.unwrap(), ["\"café\""; 2], "{text}");
+            }
+        }
     }
+}
+
+#[test]
+fn text_that_cannot_be_decoded_is_refused_with_advice() {
+    for text in every_form() {
+        let marked = format!("\u{feff}{text}");
+        for (bytes, advice) in [
+            (utf16(&text, u16::to_le_bytes), "as UTF-8"),
+            (utf16(&text, u16::to_be_bytes), "as UTF-8"),
+            (marked.chars().flat_map(|it| u32::from(it).to_le_bytes()).collect(), "as UTF-8"),
+            (marked.chars().flat_map(|it| u32::from(it).to_be_bytes()).collect(), "as UTF-8"),
+            (text.chars().map(|latin| latin as u8).collect(), "as UTF-8"),
+            (text.replace('\n', "\r").into_bytes(), "with LF or CRLF line ends"),
+        ] {
+            for values in values_by_each_reader(&bytes) {
+                let error = values.unwrap_err();
+                assert!(error.contains(&format!("save the file {advice}")), "{text}: {error}");
+            }
+        }
+    }
+}
+
+#[test]
+fn single_carriage_return_hides_no_operation() {
+    for text in every_form() {
+        for (at, _) in text.trim_end().match_indices('\n') {
+            let mixed = format!("{}\r{}", &text[..at], &text[at + 1..]);
+            for values in values_by_each_reader(mixed.as_bytes()) {
+                match values {
+                    Ok(values) => assert_eq!(values, ["\"café\""; 2], "{mixed:?}"),
+                    Err(error) => assert!(error.contains("LF or CRLF"), "{mixed:?}: {error}"),
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn carriage_return_within_a_message_is_data() {
+    check("op,value,start,end,error\nwrite,1,1,2,\"lost\r\"\n", &["0 write - 1 info 1 -"]);
+    let log = "INFO  jepsen.util - 0\t:invoke\t:read\tnil\nINFO  jepsen.db - 10%\r100%\n";
+    check(log, &["0 read - null open 0 -"]);
 }
 
 #[test]

@@ -5,11 +5,12 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::rc::Rc;
 
-use csv::{Reader, ReaderBuilder, StringRecord};
+use csv::{ErrorKind, Reader, ReaderBuilder, StringRecord};
 use serde_json::Value;
 
 use super::quotes::Quotes;
 use super::thousands::Thousands;
+use crate::encoding::Unreadable;
 use crate::history::number;
 use crate::history::read::error::Error;
 use crate::history::read::events::collector::Collector;
@@ -168,9 +169,9 @@ pub(crate) fn each_row(
         table(Watched { inner: input, seen: seen.clone(), is_after_return: false }, separator);
     let mut row = StringRecord::new();
     loop {
-        let has_row = rows
-            .read_record(&mut row)
-            .map_err(|error| Error::Io { path: path.into(), source: error.into() })?;
+        let has_row = rows.read_record(&mut row);
+        let has_row =
+            has_row.map_err(|it| Error::Io { path: path.into(), source: io_error(it) })?;
         if !has_row {
             return Ok(None);
         }
@@ -200,6 +201,14 @@ pub(crate) fn each_row(
             return Ok(Some(place));
         }
         take(&row, place, is_cut_off)?;
+    }
+}
+
+/// The decoder lets a text end within a character, but a cell cannot.
+fn io_error(error: csv::Error) -> io::Error {
+    match error.kind() {
+        ErrorKind::Utf8 { pos: Some(row), .. } => Unreadable::Encoding.in_line(row.line() as usize),
+        _ => error.into(),
     }
 }
 

@@ -4,10 +4,10 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use super::form::Form;
+use crate::encoding::{Unreadable, has_lone_return};
 use crate::history::read::formats::chunk::Input;
 use crate::history::read::formats::decompress::{self, compression, read_prefix};
-use crate::history::read::syntax::encoding;
-use crate::history::{Compression, FieldMap};
+use crate::history::{Compression, FieldMap, lines};
 use crate::input::{self, InputLimits, Limited};
 
 /// Opens a file or a pipe and detects its form from the first bytes; none if it is not known.
@@ -26,7 +26,7 @@ pub(crate) fn file(
         if length > bytes_max {
             return Err(input::too_large(bytes_max));
         }
-        if matches!(form, Some(Form::JsonLines)) && !encoding::ends_lines_with_returns(&prefix) {
+        if matches!(form, Some(Form::JsonLines)) {
             return Ok((form, Input::File(file, length)));
         }
     }
@@ -48,6 +48,12 @@ fn stream(
 ) -> io::Result<(Option<Form>, Input)> {
     let mut text = decompress::text(input, limits)?;
     let prefix = read_prefix(&mut text)?;
+    // Further down, a carriage return may be data, as in a quoted cell.
+    if let Some((line, first, _)) = lines(&prefix).next()
+        && has_lone_return(first)
+    {
+        return Err(Unreadable::LineEnd.in_line(line));
+    }
     let form = Form::of(&prefix, map);
     let bytes_max = bytes_max(form.as_ref(), limits);
     let whole = io::Cursor::new(prefix).chain(text);

@@ -1,6 +1,6 @@
 //! Splits a file of JSON, EDN or CSV into records in JSON.
 
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 use serde_json::Value;
@@ -8,6 +8,7 @@ use serde_json::value::RawValue;
 
 use super::paths::{Paths, expression};
 use super::span::{Span, newlines};
+use crate::encoding;
 use crate::history::read::error::{Error, reason};
 use crate::history::read::formats::chunk::Input;
 use crate::history::read::options::rules::Mapping;
@@ -200,9 +201,7 @@ fn load(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form>, String)>
     else {
         unreachable!("with a mapping, no file is taken for native JSON lines");
     };
-    let mut text = String::new();
-    Limited::new(stream, limits.bytes_in_memory).read_to_string(&mut text)?;
-    Ok((form, text))
+    Ok((form, encoding::read_to_string(Limited::new(stream, limits.bytes_in_memory))?))
 }
 
 /// Returns the first line if it looks like one object among others. It is parsed later, in

@@ -8,10 +8,10 @@ use std::os::unix::fs::FileExt;
 use rayon::prelude::*;
 use serde_json::{Map, Value};
 
+use crate::encoding::{self, Stream};
 use crate::history::operation::Malformed;
 use crate::history::pairing::{ClientEvent, Pairing, Tables, numbered};
 use crate::history::read::error::reason;
-use crate::history::read::syntax::encoding::Stream;
 use crate::history::read::syntax::line::{self, ChunkTables};
 use crate::history::sessions;
 use crate::history::{Event, Process, ValueId};
@@ -195,6 +195,10 @@ impl Chunk {
             }
         } else if line.trim_ascii().is_empty() {
             self.blanks.push(self.events.len() + self.nemesis.len());
+        } else if let Err(unreadable) = encoding::check_line(line) {
+            // A plain file is not decoded, because the fast parser accepts only UTF-8.
+            let reason = format!("it {unreadable}");
+            self.first_error = Some((self.lines, LineError::NotAnEvent(reason)));
         } else {
             match Event::parse(line) {
                 Ok(event) => {

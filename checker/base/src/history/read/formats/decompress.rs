@@ -10,19 +10,14 @@ use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 use super::foreign;
+use crate::encoding::{self, Stream};
 use crate::history::Compression;
-use crate::history::read::syntax::encoding;
-use crate::history::read::syntax::encoding::{Newlines, Stream};
 use crate::input::{self, InputLimits, Limited};
 
-/// Reads a whole file into memory, decompressed.
+/// Reads a whole file into memory, decompressed and decoded.
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
-    let compressed = input::read(path, limits)?;
-    if compression(&compressed) == Compression::None {
-        return Ok(compressed);
-    }
+    let text = text(input::open(path, limits)?, limits)?;
     let mut bytes = Vec::new();
-    let text = text(io::Cursor::new(compressed), limits)?;
     Limited::new(text, limits.bytes_in_memory).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
@@ -41,7 +36,7 @@ pub(crate) fn text(
     // A compressed file may go on for ever without decompressing to anything.
     let compressed = BufReader::with_capacity(BUFFER_BYTES, Limited::new(compressed, limits.bytes));
     let expansion_max = limits.expansion;
-    let stream: Stream = match compression {
+    let mut bytes: Stream = match compression {
         Compression::None => Box::new(compressed),
         Compression::Gzip => {
             let inner = MultiGzDecoder::new(compressed);
@@ -53,11 +48,9 @@ pub(crate) fn text(
         }
     };
 
-    let mut stream = encoding::to_utf8(stream)?;
-    let prefix = read_prefix(&mut stream)?;
-    let has_returns = encoding::ends_lines_with_returns(&prefix);
-    let whole = io::Cursor::new(prefix).chain(stream);
-    Ok(if has_returns { Box::new(Newlines(whole)) } else { Box::new(whole) })
+    // A compressed archive gets the advice for an archive, and not that for an encoding.
+    let prefix = read_prefix(&mut bytes)?;
+    Ok(Box::new(encoding::decode(io::Cursor::new(prefix).chain(bytes))))
 }
 
 /// Counts the bytes that are read from a compressed file.

@@ -3,6 +3,7 @@
 
 use serde_json::Value;
 
+use crate::encoding::Unreadable;
 use crate::history::read::error::Error;
 use crate::history::read::events::collector::Collector;
 use crate::history::read::events::last_line::LastWord;
@@ -41,6 +42,9 @@ fn read_lines(
     loop {
         let place = text.place();
         let Some((line, is_complete)) = text.line()? else { return Ok(()) };
+        if hides_operation(line) {
+            return Err(events.no_event(place, &format!("it {}", Unreadable::LineEnd)));
+        }
         let is_rest_of_error = is_in_error && continues_error(line, is_complete);
         if is_rest_of_error || line.trim_ascii().is_empty() {
             continue;
@@ -65,6 +69,13 @@ fn read_lines(
             }
         }
     }
+}
+
+/// Whether an operation follows a carriage return, and would pass for the text of an error or a
+/// message. Such a text may have carriage returns of its own, as a progress bar does.
+fn hides_operation(line: &[u8]) -> bool {
+    let mut parts = line.trim_ascii_start().split(|byte| *byte == b'\r').skip(1);
+    parts.any(|part| is_operation(part) || operation_in(part).is_some())
 }
 
 /// Whether a line can be a further line of an error, which Jepsen prints verbatim. A damaged or

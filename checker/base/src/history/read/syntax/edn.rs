@@ -55,7 +55,7 @@ impl<'a> Cursor<'a> {
             match (self.peek(), self.bytes.get(self.at + 1)) {
                 (Some(b';'), _) => {
                     let rest = &self.bytes[self.at..];
-                    self.at += memchr::memchr(b'\n', rest).unwrap_or(rest.len());
+                    self.at += memchr::memchr2(b'\n', b'\r', rest).unwrap_or(rest.len());
                 }
                 (Some(b'#'), Some(b'_')) => {
                     self.at += 2;

@@ -3,7 +3,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
-use super::encoding::Stream;
+use crate::encoding::Stream;
 use crate::history::read::error::Error;
 
 /// The place where something begins.

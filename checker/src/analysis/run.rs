@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use checker_base::history::{History, Tuples};
+use checker_base::history::History;
 use checker_base::input::InputLimits;
 use checker_base::models::Model;
 use checker_base::trace::{self, Trace};
@@ -32,7 +32,7 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
 
     // Read what the clients and the nodes did.
     let path = directory.join("history.jsonl");
-    let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;
+    let history = History::read_as(&path, &settings.input_limits.into())?;
     plan.complete_from(&history);
     let model: Model = plan.model.parse().map_err(malformed)?;
     let run = read_run(directory, plan, &history, &settings.input_limits)?;

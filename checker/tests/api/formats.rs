@@ -542,7 +542,7 @@ fn input_over_a_limit_is_refused_with_the_option_that_raises_it() {
     limits.expansion = 10;
     let check = |bytes: &[u8], limits: &InputLimits, expected: &str| {
         std::fs::write(file.path(), bytes).unwrap();
-        let read = History::read_within(file.path(), Tuples::Detect, limits);
+        let read = History::read_as(file.path(), &(*limits).into());
         let error = read.err().map(|error| error.to_string()).unwrap_or_default();
         assert!(error.contains(expected), "{error}\nlacks {expected}");
     };
@@ -565,7 +565,7 @@ fn input_over_a_limit_is_refused_with_the_option_that_raises_it() {
     check(JSON.as_bytes(), &small, "it has more than 100 bytes of text; --max-bytes");
     check(&pack(Compression::Zstd, JSON.as_bytes()), &small, "more than 100 bytes");
     check(format!("[{JSON}]").as_bytes(), &small, "more than 50 bytes");
-    let endless = History::read_within(Path::new("/dev/zero"), Tuples::Detect, &limits);
+    let endless = History::read_as(Path::new("/dev/zero"), &limits.into());
     assert!(endless.unwrap_err().to_string().contains("/dev/zero: a line is longer"));
 }
 

@@ -6,7 +6,7 @@ use checker_base::history::{Cause, Outcome, View};
 /// Whether the error of a failed operation shows that the system works, in a history that records
 /// no causes.
 pub fn is_answer(error: &str) -> bool {
-    Cause::of_old_error(error) == Cause::State
+    Cause::of_error(error) == Cause::State
 }
 
 /// Whether the system responded to an operation.

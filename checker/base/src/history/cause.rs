@@ -33,7 +33,7 @@ pub enum Cause {
 }
 
 /// The refusals of the reference node, as histories without causes have them.
-const OLD_REFUSALS: [&str; 8] = [
+const REFUSALS: [&str; 8] = [
     "mismatch",
     "held",
     "not held",
@@ -44,7 +44,7 @@ const OLD_REFUSALS: [&str; 8] = [
     "no such session",
 ];
 /// The prefixes of the reference node's refusals for size, in histories without causes.
-const OLD_LIMITS: [&str; 2] = ["the object would exceed", "the answer would exceed"];
+const LIMITS: [&str; 2] = ["the object would exceed", "the answer would exceed"];
 
 impl Cause {
     /// The name of the field in a history.
@@ -55,10 +55,10 @@ impl Cause {
         self.into()
     }
 
-    /// Infers the cause for a line that has none, as builds up to fe4d92ec wrote them.
-    pub fn of_old_error(error: &str) -> Self {
+    /// Infers the cause for a line that has none, as in a history of another recorder.
+    pub fn of_error(error: &str) -> Self {
         let error = strip_unframed(error).unwrap_or(error);
-        if OLD_REFUSALS.contains(&error) || OLD_LIMITS.iter().any(|it| error.starts_with(it)) {
+        if REFUSALS.contains(&error) || LIMITS.iter().any(|it| error.starts_with(it)) {
             Self::State
         } else if error.starts_with("not understood: ") {
             Self::NotUnderstood
@@ -99,7 +99,7 @@ impl View<'_> {
         if self.outcome() == Outcome::Ok {
             return None;
         }
-        let inferred = || self.error().map_or(Cause::Timeout, Cause::of_old_error);
+        let inferred = || self.error().map_or(Cause::Timeout, Cause::of_error);
         Some(self.recorded_cause().unwrap_or_else(inferred))
     }
 }

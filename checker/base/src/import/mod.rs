@@ -27,7 +27,6 @@ use crate::history::read::formats::chunk::{Input, Source};
 use crate::history::read::formats::{edn_events, json_lines, log};
 use crate::history::read::syntax::text::Text;
 use crate::history::{Error, History, ReadOptions, Tuples};
-use crate::input::InputLimits;
 
 impl History {
     /// Reads a history and pairs its events. Detects the form from the content: JSON, EDN, Jepsen's
@@ -43,12 +42,7 @@ impl History {
     /// Like [`History::read`], with the meaning of `[key value]` in this history. JSON lines of our
     /// own have a field for the key.
     pub fn read_with(path: &Path, tuples: Tuples) -> Result<Self, Error> {
-        Self::read_within(path, tuples, &InputLimits::default())
-    }
-
-    /// Like [`History::read_with`], with other limits.
-    pub fn read_within(path: &Path, tuples: Tuples, limits: &InputLimits) -> Result<Self, Error> {
-        Self::read_as(path, &ReadOptions { tuples, limits: *limits, ..ReadOptions::default() })
+        Self::read_as(path, &ReadOptions { tuples, ..ReadOptions::default() })
     }
 
     /// Like [`History::read`], with all options.

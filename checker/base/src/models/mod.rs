@@ -2,7 +2,6 @@
 //! transactions, or a single property.
 //!
 //! Each object except for plain registers has a file with its sequential specification.
-//! [`Model`] is released and cannot grow, so a new model is an object file (`CONTRIBUTING.md`).
 
 pub mod counter;
 mod found;

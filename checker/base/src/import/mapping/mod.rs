@@ -17,7 +17,7 @@ mod unused;
 use std::path::Path;
 
 pub use self::coverage::uncovered;
-pub use self::draft::{DRAFT_HINT, Draft, draft, may_need_map};
+pub use self::draft::{DRAFT_HINT, Draft, may_need_map};
 use self::events::Events;
 pub use self::notes::is_note;
 use self::paths::{Batch, Paths};

@@ -38,11 +38,6 @@ pub fn may_need_map(path: &Path, limits: &InputLimits) -> bool {
     path.is_file() && matches!(form(), Ok(None | Some(Form::Objects | Form::Table(_))))
 }
 
-/// Returns the text of a map file for a history, without the fields of models.
-pub fn draft(path: &Path, limits: &InputLimits) -> Result<String, Error> {
-    Draft::of(path, limits, &|_| false).map(|draft| draft.to_string())
-}
-
 impl Draft {
     /// Drafts a map, which passes on each field whose name `is_model_field` accepts.
     pub fn of(

@@ -52,6 +52,10 @@ pub fn json_lines(bytes: &[u8]) {
 fn strict(bytes: &[u8]) -> Option<History> {
     let mut events: Vec<Event> = Vec::new();
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        // The reader refuses these even in a last line, because it may hold several events.
+        if std::str::from_utf8(line).ok()?.trim_ascii().contains(['\0', '\r']) {
+            return None;
+        }
         match Event::parse(line) {
             Ok(event) => events.push(event),
             Err(_) if serde_json::from_slice::<serde_json::Value>(line).is_ok() => return None,

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use crate::{TEST_MODULES, crates, files, is_test_code};
 
-/// The module whose `mod.rs` lists its layers, from the top down.
-const READ: &str = "crate/history/read";
+/// The modules of `checker/base` whose `mod.rs` lists their layers, from the top down.
+const READERS: [&str; 2] = ["history/read", "import"];
 
 /// For each module, the others beside it that it uses.
 type Graph = BTreeMap<String, BTreeSet<String>>;
@@ -59,8 +59,10 @@ fn cycle_through_different_files_of_two_modules_is_found() {
 
 #[test]
 fn readers_of_histories_are_in_layers() {
-    let problems = problems_with_readers(&crate::workspace().join("checker/base/src"));
-    assert!(problems.is_empty(), "see checker/base/src/history/read/mod.rs: {problems:#?}");
+    for top in READERS {
+        let problems = problems_with_readers(&crate::workspace().join("checker/base/src"), top);
+        assert!(problems.is_empty(), "see checker/base/src/{top}/mod.rs: {problems:#?}");
+    }
 }
 
 #[test]
@@ -79,7 +81,7 @@ fn import_that_breaks_the_layers_of_readers_is_found() {
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         }
-        let found = problems_with_readers(source.path()).concat();
+        let found = problems_with_readers(source.path(), "history/read").concat();
         assert_eq!(found.is_empty(), expected.is_empty(), "{text}: {found}");
         assert!(found.contains(expected), "{text}: {found}");
     };
@@ -95,9 +97,9 @@ fn import_that_breaks_the_layers_of_readers_is_found() {
     check("read/new.rs", "", "no listed layer");
 }
 
-/// Lists what breaks the layers of [`READ`], and the cycles within each of its directories.
-fn problems_with_readers(source: &Path) -> Vec<String> {
-    let readers = Readers::read(source);
+/// Lists what breaks the layers of a module, and the cycles within each of its directories.
+fn problems_with_readers(source: &Path, top: &str) -> Vec<String> {
+    let readers = Readers::read(source, top);
     let mut problems = Vec::new();
     let mut directories = BTreeMap::<PathBuf, Graph>::new();
     for (module, imports) in &readers.imports {
@@ -121,43 +123,47 @@ fn problems_with_readers(source: &Path) -> Vec<String> {
     problems
 }
 
-/// The modules below [`READ`]. Paths of Rust are written like those of files: `crate/history`.
+/// The modules below one of [`READERS`].
 struct Readers {
+    /// Their parent. Paths of Rust are written like those of files: `crate/import`.
+    top: PathBuf,
     /// The layers, from the top down.
     layers: Vec<PathBuf>,
     /// The paths that each module names, outside of comments and tests.
     imports: BTreeMap<PathBuf, Vec<PathBuf>>,
-    /// The paths under which `history` re-exports items of the readers.
+    /// The paths under which the module above `top` re-exports their items.
     reexports: Vec<PathBuf>,
 }
 
 impl Readers {
-    fn read(source: &Path) -> Self {
-        let text = |file: &Path| std::fs::read_to_string(source.join(file)).unwrap();
-        let list = text("history/read/mod.rs".as_ref());
+    fn read(source: &Path, top: &str) -> Self {
+        let directory = source.join(top);
+        let top = Path::new("crate").join(top);
+        let text = |file: &Path| std::fs::read_to_string(file).unwrap();
+        let list = text(&directory.join("mod.rs"));
         let names =
             list.lines().filter_map(|line| line.strip_prefix("//! * [`")?.split('`').next());
-        let layers = names.map(|name| Path::new(READ).join(name)).collect();
+        let layers = names.map(|name| top.join(name)).collect();
 
-        let exported = paths(&code(&text("history/mod.rs".as_ref())));
-        let exported = exported.iter().filter(|path| path.iter().any(|name| name == "read"));
-        let reexports = exported
-            .map(|path| Path::new(READ).with_file_name(path.file_name().unwrap()))
-            .collect();
+        let above = if directory.parent() == Some(source) { "lib.rs" } else { "mod.rs" };
+        let exported = paths(&code(&text(&directory.with_file_name(above))));
+        let exported = exported.iter().filter(|path| path.iter().any(|name| top.ends_with(name)));
+        let reexports =
+            exported.map(|path| top.with_file_name(path.file_name().unwrap())).collect();
 
         let mut imports = BTreeMap::new();
-        for file in files(&source.join("history/read"), &["rs"]) {
+        for file in files(&directory, &["rs"]) {
             let name = Path::new("crate").join(file.strip_prefix(source).unwrap());
             let module: PathBuf =
                 name.with_extension("").iter().filter(|it| *it != "mod").collect();
             let is_test = is_test_code(&module);
-            if !is_test && module != Path::new(READ) {
+            if !is_test && module != top {
                 let named = paths(&code(&text(&file)));
                 let used = named.iter().filter_map(|path| absolute(path, &module)).collect();
                 imports.insert(module, used);
             }
         }
-        Self { layers, imports, reexports }
+        Self { top, layers, imports, reexports }
     }
 
     /// Says why a module must not name a path.
@@ -167,7 +173,7 @@ impl Readers {
         if is_type_of_root || self.reexports.iter().any(|path| import.starts_with(path)) {
             return Some("a re-export");
         }
-        if !import.starts_with(READ) {
+        if !import.starts_with(&self.top) {
             return None;
         }
         // A parent uses its children, so an import from it closes a cycle.

@@ -4,7 +4,6 @@ use std::io::{self, Write};
 use std::str::FromStr;
 
 use flate2::write::GzEncoder;
-use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 /// The compression of an output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,12 +38,8 @@ pub struct Compressor<W: Write>(Codec<W>);
 enum Codec<W: Write> {
     None(W),
     Gzip(GzEncoder<W>),
-    /// With the bytes that do not fill a frame yet.
-    Zstd(W, Vec<u8>),
+    Zstd(zstd::Encoder<'static, W>),
 }
-
-/// The size of a zstd frame before compression. It bounds the memory.
-const FRAME_BYTES: usize = 4 << 20;
 
 impl<W: Write> Compressor<W> {
     /// Creates a compressor in front of an output.
@@ -52,7 +47,7 @@ impl<W: Write> Compressor<W> {
         Self(match compression {
             Compression::None => Codec::None(out),
             Compression::Gzip => Codec::Gzip(GzEncoder::new(out, flate2::Compression::default())),
-            Compression::Zstd => Codec::Zstd(out, Vec::with_capacity(FRAME_BYTES)),
+            Compression::Zstd => Codec::Zstd(zstd_encoder(out).expect("the settings are valid")),
         })
     }
 
@@ -61,21 +56,18 @@ impl<W: Write> Compressor<W> {
         let mut out = match self.0 {
             Codec::None(out) => out,
             Codec::Gzip(encoder) => encoder.finish()?,
-            Codec::Zstd(mut out, mut rest) => {
-                write_frame(&mut out, &mut rest)?;
-                out
-            }
+            Codec::Zstd(encoder) => encoder.finish()?,
         };
         out.flush()?;
         Ok(out)
     }
 }
 
-/// Writes a frame and empties the buffer.
-fn write_frame(out: &mut impl Write, rest: &mut Vec<u8>) -> io::Result<()> {
-    out.write_all(&compress_to_vec(rest.as_slice(), CompressionLevel::Fastest))?;
-    rest.clear();
-    Ok(())
+/// Writes a checksum, as gzip does, so that a damaged history gets no verdict.
+fn zstd_encoder<W: Write>(out: W) -> io::Result<zstd::Encoder<'static, W>> {
+    let mut encoder = zstd::Encoder::new(out, zstd::DEFAULT_COMPRESSION_LEVEL)?;
+    encoder.include_checksum(true)?;
+    Ok(encoder)
 }
 
 impl<W: Write> Write for Compressor<W> {
@@ -83,22 +75,15 @@ impl<W: Write> Write for Compressor<W> {
         match &mut self.0 {
             Codec::None(out) => out.write(bytes),
             Codec::Gzip(encoder) => encoder.write(bytes),
-            Codec::Zstd(out, rest) => {
-                let taken = bytes.len().min(FRAME_BYTES - rest.len());
-                rest.extend_from_slice(&bytes[..taken]);
-                if rest.len() == FRAME_BYTES {
-                    write_frame(out, rest)?;
-                }
-                Ok(taken)
-            }
+            Codec::Zstd(encoder) => encoder.write(bytes),
         }
     }
 
-    /// Flushes complete frames. The rest follows with the next frame or the end.
     fn flush(&mut self) -> io::Result<()> {
         match &mut self.0 {
-            Codec::None(out) | Codec::Zstd(out, _) => out.flush(),
+            Codec::None(out) => out.flush(),
             Codec::Gzip(encoder) => encoder.flush(),
+            Codec::Zstd(encoder) => encoder.flush(),
         }
     }
 }

@@ -1,13 +1,11 @@
 //! Decompresses a file.
 
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use flate2::bufread::MultiGzDecoder;
-use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
-use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 use super::foreign;
 use crate::encoding::{self, Stream};
@@ -43,7 +41,7 @@ pub(crate) fn text(
             Box::new(Expansion { inner, compressed_bytes, bytes: 0, expansion_max })
         }
         Compression::Zstd => {
-            let inner = Zstd::new(compressed);
+            let inner = zstd::Decoder::with_buffer(compressed)?;
             Box::new(Expansion { inner, compressed_bytes, bytes: 0, expansion_max })
         }
     };
@@ -98,10 +96,7 @@ impl<R: Read> Read for Expansion<R> {
 
 /// Replaces the error for a truncated compressed file by advice. Other errors stay as they are.
 fn explain_truncation(error: io::Error) -> io::Error {
-    // The decoder of zstd wraps the cause, and shows it only in its message.
-    let is_truncated =
-        error.kind() == io::ErrorKind::UnexpectedEof || error.to_string().contains("UnexpectedEof");
-    if !is_truncated {
+    if error.kind() != io::ErrorKind::UnexpectedEof {
         return error;
     }
     let advice =
@@ -132,79 +127,5 @@ pub(crate) fn compression(prefix: &[u8]) -> Compression {
         // pzstd begins with a frame that is skipped.
         [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Compression::Zstd,
         _ => Compression::None,
-    }
-}
-
-/// Decompresses a sequence of zstd frames, as `zstd` and `pzstd` write them.
-struct Zstd<R> {
-    compressed: R,
-    frame: FrameDecoder,
-    /// Whether a frame has begun, and its checksum is not yet verified.
-    is_open: bool,
-}
-
-impl<R: BufRead> Zstd<R> {
-    fn new(compressed: R) -> Self {
-        Self { compressed, frame: FrameDecoder::new(), is_open: false }
-    }
-
-    /// Begins the next frame; false at the end of the file.
-    fn begin(&mut self) -> io::Result<bool> {
-        while !self.compressed.fill_buf()?.is_empty() {
-            match self.frame.reset(&mut self.compressed) {
-                Ok(()) => {
-                    self.is_open = true;
-                    return Ok(true);
-                }
-                Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
-                    length,
-                    ..
-                })) => {
-                    let mut skipped = (&mut self.compressed).take(length.into());
-                    if io::copy(&mut skipped, &mut io::sink())? < length.into() {
-                        return Err(io::ErrorKind::UnexpectedEof.into());
-                    }
-                }
-                Err(error) => return Err(io::Error::other(error)),
-            }
-        }
-        Ok(false)
-    }
-
-    /// Compares the checksum at the end of a frame.
-    fn end(&mut self) -> io::Result<()> {
-        self.is_open = false;
-        let stored = self.frame.get_checksum_from_data();
-        let found = self.frame.get_calculated_checksum();
-        match stored {
-            Some(stored) if Some(stored) != found => {
-                Err(io::Error::other("zstd: the checksum does not match"))
-            }
-            _ => Ok(()),
-        }
-    }
-}
-
-impl<R: BufRead> Read for Zstd<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if buffer.is_empty() {
-            return Ok(0);
-        }
-        loop {
-            if !self.is_open && !self.begin()? {
-                return Ok(0);
-            }
-            while self.frame.can_collect() == 0 && !self.frame.is_finished() {
-                let one_block = BlockDecodingStrategy::UptoBlocks(1);
-                self.frame
-                    .decode_blocks(&mut self.compressed, one_block)
-                    .map_err(io::Error::other)?;
-            }
-            let length = self.frame.read(buffer)?;
-            if length > 0 {
-                return Ok(length);
-            }
-            self.end()?;
-        }
     }
 }

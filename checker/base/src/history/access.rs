@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::View;
+use super::{ValueId, View};
 
 /// What an operation, or a step of a transaction, does to its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,12 +65,12 @@ pub fn operation_kind<'a>(f: &'a str, value: &Value) -> &'a str {
 impl<'a> View<'a> {
     #[doc(hidden)]
     pub fn access(&self) -> Access {
-        Access::in_run(self.kind(), self.key().is_some())
+        Access::in_run(self.kind(), self.operation().key != ValueId::NIL)
     }
 
     #[doc(hidden)]
     pub fn changes_only_client(&self) -> bool {
-        changes_only_client(self.f(), self.key().is_some())
+        changes_only_client(self.f(), self.operation().key != ValueId::NIL)
     }
 
     /// See [`operation_kind`].

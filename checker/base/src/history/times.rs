@@ -1,88 +1,72 @@
-//! Stores the times of events as differences, in two or three bytes each.
+//! Stores the times of events in three or four bytes each, and finds any of them in constant time.
 
-/// Times of events in nanoseconds, never decreasing. Every [`STRIDE`] events, a *mark* stores the
-/// whole time, so that a time is found without reading all differences.
+/// Times of events in nanoseconds, never decreasing. Each [`BLOCK`] of them is stored as offsets
+/// from its first time, in as few bytes as the last offset needs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Times {
-    /// The difference to the previous time, for each event without a mark. They are encoded as
-    /// LEB128: seven bits in a byte, the lowest first, and the top bit set if more follow.
-    differences: Vec<u8>,
-    marks: Vec<Mark>,
-    /// The time of the last event.
-    last: u64,
-    events: usize,
+    blocks: Vec<Block>,
+    /// The offsets of all blocks, each with its lowest byte first.
+    offsets: Vec<u8>,
+    /// The times that fill no block yet.
+    latest: Vec<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Mark {
-    /// The time of its event.
-    time: u64,
-    /// The offset of the differences after its event.
+struct Block {
+    first: u64,
+    /// Where its offsets begin.
     place: usize,
+    /// The bytes of each offset, from 1 to 8.
+    width: usize,
 }
 
-/// The number of events between two marks.
-const STRIDE: usize = 128;
+/// The number of events in a block.
+const BLOCK: usize = 64;
+/// Offsets are read and written as whole words, of which only `width` bytes count.
+const WORD: usize = size_of::<u64>();
 
 impl Times {
     /// Adds the time of the next event.
+    #[inline]
     pub(super) fn push(&mut self, time: u64) {
-        if self.events.is_multiple_of(STRIDE) {
-            self.marks.push(Mark { time, place: self.differences.len() });
-        } else {
-            let mut difference = time - self.last;
-            while difference >= 0x80 {
-                self.differences.push(difference as u8 | 0x80);
-                difference >>= 7;
-            }
-            self.differences.push(difference as u8);
+        self.latest.push(time);
+        if self.latest.len() == BLOCK {
+            self.add_block();
         }
-        self.last = time;
-        self.events += 1;
     }
 
     /// Returns the number of events.
     pub(super) fn len(&self) -> usize {
-        self.events
+        self.blocks.len() * BLOCK + self.latest.len()
     }
 
     /// Returns the time of an event.
     pub(super) fn get(&self, event: usize) -> u64 {
-        let Mark { mut time, mut place } = self.marks[event / STRIDE];
-        for _ in 0..event % STRIDE {
-            time += decode(&self.differences, &mut place);
-        }
-        time
+        let Some(&Block { first, place, width }) = self.blocks.get(event / BLOCK) else {
+            return self.latest[event - self.blocks.len() * BLOCK];
+        };
+        let word = self.offsets[place + event % BLOCK * width..].first_chunk();
+        let word = u64::from_le_bytes(*word.expect("padding follows the last offset"));
+        first + (word & (u64::MAX >> (8 * (WORD - width))))
     }
 
     /// Returns the times of all events.
     pub(super) fn all(&self) -> Vec<u64> {
-        let mut place = 0;
-        let mut time = 0;
-        let next = |event: usize| {
-            time = match event % STRIDE {
-                0 => self.marks[event / STRIDE].time,
-                _ => time + decode(&self.differences, &mut place),
-            };
-            time
-        };
-        (0..self.events).map(next).collect()
+        (0..self.len()).map(|event| self.get(event)).collect()
     }
-}
 
-/// Decodes the difference at `place`, and moves past it. Iterators would make this a third of an
-/// unoptimised run.
-fn decode(bytes: &[u8], place: &mut usize) -> u64 {
-    let mut difference = 0;
-    let mut shift = 0;
-    loop {
-        let byte = bytes[*place];
-        *place += 1;
-        difference |= ((byte & 0x7f) as u64) << shift;
-        if byte < 0x80 {
-            return difference;
+    fn add_block(&mut self) {
+        let first = self.latest[0];
+        let width = (self.latest[BLOCK - 1] - first).max(1).ilog2() as usize / 8 + 1;
+        // The block takes the place of the padding after the last one.
+        let place = self.offsets.len().saturating_sub(WORD);
+        self.offsets.resize(place + BLOCK * width + WORD, 0);
+        let offsets = &mut self.offsets[place..];
+        for (number, time) in self.latest.iter().enumerate() {
+            offsets[number * width..][..WORD].copy_from_slice(&(time - first).to_le_bytes());
         }
-        shift += 7;
+        self.blocks.push(Block { first, place, width });
+        self.latest.clear();
     }
 }
 
@@ -91,13 +75,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_times_and_long_gaps_are_stored() {
-        let mut all = vec![0, 0, 5, 127, 255, 16_383 + 255, 1 << 32, 1 << 40, 1 << 40];
-        all.extend((0..3 * STRIDE as u64).map(|number| (1 << 41) + number * number));
-        all.push(u64::MAX);
+    fn equal_times_and_gaps_of_any_length_are_stored() {
+        let mut all = vec![0; BLOCK + 3];
+        for power in 0..u64::BITS {
+            all.extend([1 << power; BLOCK / 2 + 5]);
+        }
+        all.extend([u64::MAX; BLOCK]);
         let mut times = Times::default();
         all.iter().for_each(|time| times.push(*time));
-        let back: Vec<_> = (0..all.len()).map(|event| times.get(event)).collect();
-        assert_eq!(back, all);
+        assert_eq!(times.all(), all);
     }
 }

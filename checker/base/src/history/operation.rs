@@ -484,6 +484,7 @@ pub(super) struct Lines {
 
 impl Lines {
     /// Records the line of an event. Events are recorded in order.
+    #[inline]
     pub(super) fn set(&mut self, event: usize, line: usize) {
         let shift = (line as u32).wrapping_sub(event as u32);
         if self.shifts.last().map_or(1, |(_, last)| *last) != shift {

@@ -38,6 +38,7 @@ pub(crate) struct Pairing {
 impl Pairing {
     /// Adds an event of a client, with the map of its other fields or nil. Its names and values are
     /// interned in `self.history`. Returns the index of its operation.
+    #[inline]
     pub(super) fn take(
         &mut self,
         event: &ClientEvent,
@@ -78,6 +79,7 @@ impl Pairing {
     }
 
     /// Assigns a position to the next event.
+    #[inline(always)]
     fn assign_position(&mut self, time: u64, line: usize) -> Result<u32, Malformed> {
         if time < self.last_time {
             let reason = format!("time runs backwards, from {} to {time}", self.last_time);

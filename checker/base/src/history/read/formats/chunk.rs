@@ -1,8 +1,7 @@
 //! Reads JSON lines in chunks, which several threads parse at once.
 
 use std::fs::File;
-use std::io::{self, Read};
-use std::ops::Range;
+use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::fs::FileExt;
 
 use rayon::prelude::*;
@@ -19,8 +18,8 @@ use crate::input::too_long_line;
 
 /// The size of a chunk in bytes.
 pub(crate) const CHUNK_BYTES: u64 = 1 << 20;
-/// How many bytes to read at a time to find the end of a line.
-const STRIDE: usize = 64 << 10;
+/// How many bytes of a file are read at a time. They stay in the cache until they are parsed.
+const BUFFER_BYTES: usize = 64 << 10;
 
 /// The usual length of a line, from which the number of events of a chunk is estimated.
 const USUAL_LINE_BYTES: usize = 80;
@@ -63,7 +62,7 @@ impl Source {
             Input::Stream(stream) => {
                 let next = |_| next_lines(stream, &mut self.rest, line_bytes_max).transpose();
                 let texts: Vec<_> = (0..count).map_while(next).collect();
-                let parse = |(text, is_last): (Vec<u8>, bool)| Chunk::parse(&text, is_last);
+                let parse = |text: Vec<u8>| Chunk::of(&text);
                 texts.into_par_iter().map(|text| text.map(parse)).collect()
             }
         }
@@ -76,59 +75,72 @@ fn file_chunk(file: &File, length: u64, number: u64, line_bytes_max: u64) -> io:
     let end = ((number + 1) * CHUNK_BYTES).min(length);
     // The byte before the chunk shows whether a line begins with its first byte.
     let from = start.saturating_sub(1);
-    let mut bytes = vec![0; (end - from) as usize];
-    file.read_exact_at(&mut bytes, from)?;
-    let first = if start == 0 { Some(0) } else { memchr::memchr(b'\n', &bytes).map(|at| at + 1) };
-    let Some(first) = first.filter(|first| *first < bytes.len()) else {
-        return Ok(Chunk::default());
-    };
-    finish_line(file, &mut bytes, end..length, line_bytes_max)?;
-    Ok(Chunk::parse(&bytes[first..], end == length))
-}
-
-/// Reads on to the end of the last line in `bytes`.
-fn finish_line(
-    file: &File,
-    bytes: &mut Vec<u8>,
-    mut rest: Range<u64>,
-    line_bytes_max: u64,
-) -> io::Result<()> {
-    let is_complete = bytes.last() == Some(&b'\n');
-    let line_start = memchr::memrchr(b'\n', bytes).map_or(0, |at| at + 1);
-    while !is_complete && !rest.is_empty() {
-        let from = bytes.len();
-        let stride = STRIDE.min((rest.end - rest.start) as usize);
-        bytes.resize(from + stride, 0);
-        file.read_exact_at(&mut bytes[from..], rest.start)?;
-        rest.start += stride as u64;
-        if let Some(newline) = memchr::memchr(b'\n', &bytes[from..]) {
-            bytes.truncate(from + newline + 1);
-            return Ok(());
-        }
-        if (bytes.len() - line_start) as u64 > line_bytes_max {
-            return Err(too_long_line(line_bytes_max));
-        }
+    let mut reader = BufReader::with_capacity(BUFFER_BYTES, FileAt { file, offset: from, length });
+    let mut left = end - from;
+    if start > 0 {
+        left -= reader.by_ref().take(left).skip_until(b'\n')? as u64;
     }
-    Ok(())
+
+    let mut chunk = Chunk::with_capacity(left as usize);
+    let mut line = Vec::new();
+    while left > 0 && chunk.first_error.is_none() {
+        let buffer = reader.fill_buf()?;
+        let buffer = &buffer[..buffer.len().min(left as usize)];
+        if let Some(last) = memchr::memrchr(b'\n', buffer) {
+            chunk.add_lines(&buffer[..=last]);
+            reader.consume(last + 1);
+            left -= last as u64 + 1;
+            continue;
+        }
+
+        // The next line ends beyond the buffer, or beyond the chunk.
+        line.clear();
+        reader.by_ref().take(line_bytes_max.saturating_add(1)).read_until(b'\n', &mut line)?;
+        match line.last() {
+            None => return Err(io::ErrorKind::UnexpectedEof.into()),
+            Some(b'\n') => {}
+            Some(_) if line.len() as u64 <= line_bytes_max => {}
+            Some(_) => return Err(too_long_line(line_bytes_max)),
+        }
+        chunk.add_lines(&line);
+        left = left.saturating_sub(line.len() as u64);
+    }
+    Ok(chunk)
 }
 
-/// Reads the next lines of a stream, and says whether they are its last; nothing at its end. What
-/// follows the last newline is left for the next call.
+/// Reads a file that other threads read too, up to the length that it had when it was opened.
+struct FileAt<'a> {
+    file: &'a File,
+    offset: u64,
+    length: u64,
+}
+
+impl Read for FileAt<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let wanted = (self.length - self.offset).min(buffer.len() as u64) as usize;
+        let read = self.file.read_at(&mut buffer[..wanted], self.offset)?;
+        self.offset += read as u64;
+        Ok(read)
+    }
+}
+
+/// Reads the next lines of a stream; nothing at its end. What follows the last newline is left for
+/// the next call.
 fn next_lines(
     stream: &mut dyn Read,
     rest: &mut Vec<u8>,
     line_bytes_max: u64,
-) -> io::Result<Option<(Vec<u8>, bool)>> {
+) -> io::Result<Option<Vec<u8>>> {
     let mut text = std::mem::take(rest);
     loop {
         let from = text.len();
         let length = stream.take(CHUNK_BYTES).read_to_end(&mut text)?;
         if (length as u64) < CHUNK_BYTES {
-            return Ok(if text.is_empty() { None } else { Some((text, true)) });
+            return Ok(if text.is_empty() { None } else { Some(text) });
         }
         if let Some(newline) = memchr::memrchr(b'\n', &text[from..]) {
             *rest = text.split_off(from + newline + 1);
-            return Ok(Some((text, false)));
+            return Ok(Some(text));
         }
         if text.len() as u64 > line_bytes_max {
             return Err(too_long_line(line_bytes_max));
@@ -168,32 +180,46 @@ enum LineError {
 }
 
 impl Chunk {
-    fn parse(bytes: &[u8], is_last: bool) -> Self {
-        let mut chunk = Self::default();
-        chunk.events.reserve(bytes.len() / USUAL_LINE_BYTES);
-        let mut rest = bytes;
-        while !rest.is_empty() && chunk.first_error.is_none() {
-            let end = memchr::memchr(b'\n', rest);
-            let (line, after) = rest.split_at(end.unwrap_or(rest.len()));
-            rest = after.get(1..).unwrap_or_default();
-            chunk.lines += 1;
-            let torn = end.is_none() && is_last;
-            chunk.parse_line(line, torn);
-        }
+    fn of(text: &[u8]) -> Self {
+        let mut chunk = Self::with_capacity(text.len());
+        chunk.add_lines(text);
         chunk
     }
 
-    /// Parses a line: with the fast parser if it can, and else with serde.
-    fn parse_line(&mut self, line: &[u8], may_be_torn: bool) {
-        if let Some((index, event)) = line::event(line, &mut self.tables) {
-            let is_in_order = self.note_index(index);
-            if is_in_order {
-                if let Some(fields) = self.tables.take_fields() {
-                    self.fields.push((self.events.len(), fields));
-                }
-                self.events.push(event);
+    fn with_capacity(bytes: usize) -> Self {
+        Self { events: Vec::with_capacity(bytes / USUAL_LINE_BYTES), ..Self::default() }
+    }
+
+    /// Parses lines: with the fast parser if it can, and else with serde. Only the last line of the
+    /// input may lack its newline.
+    fn add_lines(&mut self, mut text: &[u8]) {
+        while !text.is_empty() && self.first_error.is_none() {
+            self.lines += 1;
+            if let Some((index, event, rest)) = line::event(text, &mut self.tables) {
+                self.add_parsed(index, event);
+                text = rest;
+            } else {
+                let end = memchr::memchr(b'\n', text);
+                let (line, rest) = text.split_at(end.unwrap_or(text.len()));
+                self.add_other_line(line, end.is_none());
+                text = rest.get(1..).unwrap_or_default();
             }
-        } else if line.trim_ascii().is_empty() {
+        }
+    }
+
+    #[inline]
+    fn add_parsed(&mut self, index: u64, event: ClientEvent) {
+        let is_in_order = self.note_index(index);
+        if is_in_order {
+            if let Some(fields) = self.tables.take_fields() {
+                self.fields.push((self.events.len(), fields));
+            }
+            self.events.push(event);
+        }
+    }
+
+    fn add_other_line(&mut self, line: &[u8], may_be_torn: bool) {
+        if line.trim_ascii().is_empty() {
             self.blanks.push(self.events.len() + self.nemesis.len());
         } else if let Err(unreadable) = encoding::check_line(line) {
             // A plain file is not decoded, because the fast parser accepts only UTF-8.
@@ -243,6 +269,7 @@ impl Chunk {
     }
 
     /// Notes the index of the next event. Returns whether it is greater than the last.
+    #[inline]
     fn note_index(&mut self, index: u64) -> bool {
         let Some((first, last)) = self.indexes else {
             self.first_line = self.lines;

@@ -40,7 +40,9 @@ impl ChunkTables {
 
     /// Interns a value in JSON; nothing if serde must parse it.
     pub(crate) fn value(&mut self, json: &[u8]) -> Option<ValueId> {
-        Cursor { rest: json }.value(self, DEPTH_MAX)
+        let mut cursor = Cursor { rest: json };
+        let value = cursor.value(self, DEPTH_MAX)?;
+        cursor.rest.trim_ascii().is_empty().then_some(value)
     }
 
     /// Adds the map whose names and values are on the stack. Equal maps have their names in the
@@ -71,15 +73,19 @@ impl ChunkTables {
     }
 }
 
-/// Parses an event and its index; nothing if serde must parse the line.
+/// Parses the first line of a text. Returns its index, its event and the text after its newline;
+/// nothing if serde must parse the line.
 #[inline]
-pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, ClientEvent)> {
-    let mut cursor = Cursor { rest: line };
+pub(crate) fn event<'a>(
+    text: &'a [u8],
+    tables: &mut ChunkTables,
+) -> Option<(u64, ClientEvent, &'a [u8])> {
+    let mut cursor = Cursor { rest: text };
     tables.fields.clear();
     let mut fields = match Fields::usual_beginning(&mut cursor, tables) {
         Some(fields) => fields,
         None => {
-            cursor.rest = line;
+            cursor.rest = text;
             cursor.expect(b'{')?;
             Fields::default()
         }
@@ -95,9 +101,7 @@ pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, Clien
             _ => return None,
         }
     }
-    if !cursor.rest.iter().all(u8::is_ascii_whitespace) {
-        return None;
-    }
+    cursor.end_line()?;
 
     Some((
         fields.index?,
@@ -111,6 +115,7 @@ pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, Clien
             node: fields.node.unwrap_or(NONE),
             error: fields.error.unwrap_or(NONE),
         },
+        cursor.rest,
     ))
 }
 
@@ -141,7 +146,7 @@ impl Fields {
         cursor.skip(b",\"process\":")?;
         fields.process = Some(u32::try_from(cursor.integer()?).ok()?);
         cursor.skip(b",\"type\":")?;
-        fields.event_type = Some(event_type(cursor.text()?)?);
+        fields.event_type = Some(cursor.event_type()?);
         cursor.skip(b",\"f\":")?;
         fields.function = Some(named(&mut tables.functions, cursor.text()?)?);
         cursor.skip(b",")?;
@@ -160,7 +165,7 @@ impl Fields {
             b"index" => set_once(&mut self.index, cursor.integer()?),
             b"time" => set_once(&mut self.time, cursor.integer()?),
             b"process" => set_once(&mut self.process, u32::try_from(cursor.integer()?).ok()?),
-            b"type" => set_once(&mut self.event_type, event_type(cursor.text()?)?),
+            b"type" => set_once(&mut self.event_type, cursor.event_type()?),
             b"f" => set_once(&mut self.function, named(&mut tables.functions, cursor.text()?)?),
             b"key" => {
                 let key = cursor.value(tables, 0)?;
@@ -196,17 +201,8 @@ fn set_once<T>(field: &mut Option<T>, value: T) -> Option<()> {
     Some(())
 }
 
-fn event_type(name: &[u8]) -> Option<EventType> {
-    match name {
-        b"invoke" => Some(EventType::Invoke),
-        b"ok" => Some(EventType::Ok),
-        b"fail" => Some(EventType::Fail),
-        b"info" => Some(EventType::Info),
-        _ => None,
-    }
-}
-
 /// Interns a name. Only a new one is checked for valid UTF-8.
+#[inline]
 fn named(names: &mut Names, name: &[u8]) -> Option<u8> {
     match names.known(name) {
         Some(id) => Some(id),
@@ -214,22 +210,48 @@ fn named(names: &mut Names, name: &[u8]) -> Option<u8> {
     }
 }
 
-/// Reads a plain integer of up to seven digits, all at once (Lemire 2018). Returns its value and
-/// length.
-#[inline]
-fn short_integer(text: &[u8]) -> Option<(u64, usize)> {
-    // The XOR turns the ASCII digits, and no other bytes, into 0 to 9.
-    let digits = u64::from_le_bytes(*text.first_chunk()?) ^ 0x3030_3030_3030_3030;
-    // The highest bit of each byte that is above 9.
-    let others = (digits.wrapping_add(0x7676_7676_7676_7676) | digits) & 0x8080_8080_8080_8080;
-    let length = others.trailing_zeros() as usize / 8;
-    let has_leading_zero = digits & 0xff == 0 && length > 1;
-    if length == 0 || length == 8 || has_leading_zero {
-        return None;
+/// Returns the first eight bytes of a text, the first as the lowest. Zeros follow its end.
+#[inline(always)]
+fn word(text: &[u8]) -> u64 {
+    match text.first_chunk() {
+        Some(bytes) => u64::from_le_bytes(*bytes),
+        None => short_word(text),
     }
+}
+
+#[cold]
+fn short_word(text: &[u8]) -> u64 {
+    text.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte))
+}
+
+/// Repeats a byte in all places of a word.
+const fn each(byte: u8) -> u64 {
+    u64::from_le_bytes([byte; 8])
+}
+
+/// Counts the bytes, up to eight, before the first quote, backslash or control character.
+#[inline(always)]
+fn plain_bytes(text: &[u8]) -> usize {
+    let word = word(text);
+    // Each subtraction sets the highest bit of an ASCII byte that it looks for. It may also spoil
+    // the bytes after that one.
+    let special = (word ^ each(b'"')).wrapping_sub(each(1))
+        | (word ^ each(b'\\')).wrapping_sub(each(1))
+        | word.wrapping_sub(each(b' '));
+    (special & !word & each(0x80)).trailing_zeros() as usize / 8
+}
+
+/// Reads up to eight digits, all at once (Lemire 2018). Returns their value and their number.
+#[inline(always)]
+fn digits(text: &[u8]) -> (u64, usize) {
+    // The XOR turns the ASCII digits, and no other bytes, into 0 to 9.
+    let digits = word(text) ^ each(b'0');
+    // The highest bit of each byte that is above 9.
+    let others = (digits.wrapping_add(each(0x76)) | digits) & each(0x80);
+    let length = others.trailing_zeros() as usize / 8;
 
     // The shift drops the bytes after the number, and pads it to eight digits with leading zeros.
-    let digits = digits << (64 - 8 * length);
+    let digits = digits.unbounded_shl(64 - 8 * length as u32);
     // Neighbouring digits are combined into four numbers below 100. The multiplications weight
     // these by 1,000,000, 10,000, 100 and 1, and add them up in the upper half.
     let pairs = digits.wrapping_mul(10).wrapping_add(digits >> 8);
@@ -238,7 +260,7 @@ fn short_integer(text: &[u8]) -> Option<(u64, usize)> {
     let sum = first
         .wrapping_mul(100 + (1_000_000 << 32))
         .wrapping_add(second.wrapping_mul(1 + (10_000 << 32)));
-    Some((sum >> 32, length))
+    (sum >> 32, length)
 }
 
 /// The part of a line that is not parsed yet.
@@ -277,46 +299,67 @@ impl<'a> Cursor<'a> {
         Some(())
     }
 
-    /// Reads a text without escapes and the blanks after it.
+    /// Reads the rest of a line that has only white space left, with its newline.
     #[inline]
+    fn end_line(&mut self) -> Option<()> {
+        loop {
+            match self.next() {
+                None | Some(b'\n') => return Some(()),
+                Some(b' ' | b'\t' | b'\r') => {}
+                Some(_) => return None,
+            }
+        }
+    }
+
+    /// Reads a text without escapes and the blanks after it.
+    #[inline(always)]
     fn text(&mut self) -> Option<&'a [u8]> {
-        if self.next()? != b'"' {
-            return None;
+        self.skip(b"\"")?;
+        let mut length = 0;
+        loop {
+            let more = plain_bytes(&self.rest[length..]);
+            length += more;
+            if more < 8 {
+                break;
+            }
         }
-        let special = |byte: &u8| matches!(byte, b'"' | b'\\') || *byte < b' ';
-        let end = self.rest.iter().position(special)?;
-        if self.rest[end] != b'"' {
-            return None;
-        }
-        let text = &self.rest[..end];
-        self.rest = &self.rest[end + 1..];
+        let (text, rest) = self.rest.split_at(length);
+        self.rest = rest.strip_prefix(b"\"")?;
         self.skip_blanks();
         Some(text)
     }
 
-    /// Reads a non-negative integer and the blanks after it.
-    #[inline]
+    #[inline(always)]
+    fn event_type(&mut self) -> Option<EventType> {
+        let (event_type, rest) = match self.rest {
+            [b'"', b'o', b'k', b'"', rest @ ..] => (EventType::Ok, rest),
+            text if text.starts_with(b"\"invoke\"") => (EventType::Invoke, &text[8..]),
+            text if text.starts_with(b"\"fail\"") => (EventType::Fail, &text[6..]),
+            text if text.starts_with(b"\"info\"") => (EventType::Info, &text[6..]),
+            _ => return None,
+        };
+        self.rest = rest;
+        self.skip_blanks();
+        Some(event_type)
+    }
+
+    /// Reads a non-negative integer and the blanks after it. A fraction or an exponent stays, and
+    /// the caller then finds no separator.
+    #[inline(always)]
     fn integer(&mut self) -> Option<u64> {
-        let mut number = 0_u64;
-        let mut length = 0;
-        while let Some(byte) = self.rest.get(length) {
-            let digit = byte.wrapping_sub(b'0');
-            if digit > 9 {
-                break;
-            }
-            number = number.wrapping_mul(10).wrapping_add(digit.into());
-            length += 1;
+        const POWERS: [u64; 9] =
+            [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000];
+        let (mut number, mut length) = digits(self.rest);
+        let mut last = length;
+        while last == 8 {
+            let more;
+            (more, last) = digits(&self.rest[length..]);
+            number = number.checked_mul(POWERS[last])?.checked_add(more)?;
+            length += last;
         }
 
-        // Integers of 19 digits always fit. JSON has no leading zeros. A point or an exponent makes
-        // it a float.
-        let plain = match length {
-            1 => true,
-            2..=19 => self.rest[0] != b'0',
-            _ => false,
-        };
-        let next = self.rest.get(length);
-        if !plain || matches!(next, Some(b'.' | b'e' | b'E')) {
+        // JSON has no leading zeros.
+        if length == 0 || (self.rest[0] == b'0') & (length > 1) {
             return None;
         }
         self.rest = &self.rest[length..];
@@ -324,6 +367,7 @@ impl<'a> Cursor<'a> {
         Some(number)
     }
 
+    #[inline(always)]
     fn literal(&mut self, text: &[u8], value: ValueId) -> Option<ValueId> {
         self.rest = self.rest.strip_prefix(text)?;
         self.skip_blanks();
@@ -331,6 +375,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads and interns a value that has at most `depth` levels of lists and maps.
+    #[inline(always)]
     fn value(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<ValueId> {
         match *self.rest.first()? {
             b'0'..=b'9' => {
@@ -338,12 +383,24 @@ impl<'a> Cursor<'a> {
                 ValueId::integer(number)
                     .or_else(|| Some(tables.values.integer(number.try_into().ok()?)))
             }
+            b'n' => self.literal(b"null", ValueId::NIL),
+            _ => {
+                // A copy, so that the cursor of the caller can stay in registers.
+                let mut cursor = Cursor { rest: self.rest };
+                let value = cursor.other_value(tables, depth);
+                self.rest = cursor.rest;
+                value
+            }
+        }
+    }
+
+    fn other_value(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<ValueId> {
+        match *self.rest.first()? {
             b'-' => {
                 self.next();
                 Some(tables.values.integer(-i64::try_from(self.integer()?).ok()?))
             }
             b'{' => self.map(tables, depth.checked_sub(1)?),
-            b'n' => self.literal(b"null", ValueId::NIL),
             b't' => self.literal(b"true", ValueId::TRUE),
             b'f' => self.literal(b"false", ValueId::FALSE),
             b'"' => {
@@ -399,18 +456,6 @@ impl<'a> Cursor<'a> {
             return Some(());
         }
         loop {
-            // The fast path for lists of small integers.
-            if let Some((number, length)) = short_integer(self.rest)
-                && let next @ (b',' | b']') = self.rest[length]
-            {
-                tables.stack.push(ValueId::integer(number)?);
-                self.rest = &self.rest[length + 1..];
-                if next == b']' {
-                    return Some(());
-                }
-                self.skip_blanks();
-                continue;
-            }
             let value = self.value(tables, depth)?;
             tables.stack.push(value);
             match self.next()? {
@@ -439,8 +484,8 @@ mod tests {
     /// Parses a line with this parser and with serde.
     fn both(line: &[u8]) -> (Option<Event>, Option<Event>) {
         let mut tables = ChunkTables::default();
-        let quick =
-            event(line, &mut tables).map(|(index, event)| written_out(index, &event, &tables));
+        let whole = event(line, &mut tables).filter(|(.., rest)| rest.is_empty());
+        let quick = whole.map(|(index, event, _)| written_out(index, &event, &tables));
         (quick, Event::parse(line).ok().and_then(|event| normal(&event)))
     }
 
@@ -485,16 +530,30 @@ mod tests {
     }
 
     #[test]
-    fn short_integers_have_their_value_and_length() {
-        for number in [0, 7, 10, 99, 305, 4_096, 70_001, 123_456, 9_999_999] {
-            for after in [",", "]", " ,1", "e", "\u{e9}", ":00000000", "/9999999"] {
-                let text = format!("{number}{after}        ");
-                let length = number.to_string().len();
-                assert_eq!(short_integer(text.as_bytes()), Some((number, length)), "{text}");
+    fn integers_of_every_length_end_at_their_last_digit() {
+        let numbers = (0..20).map(|digits| 12_345_678_909_876_543_210 / 10_u64.pow(digits));
+        for number in numbers.chain([0, 10_000_000, 100_000_000, u64::MAX]) {
+            for after in ["", ",", "]", "e", "\u{e9}", ":00000000", "/9999999"] {
+                let text = format!("{number}{after}");
+                let mut cursor = Cursor { rest: text.as_bytes() };
+                assert_eq!((cursor.integer(), cursor.rest), (Some(number), after.as_bytes()));
             }
         }
-        for text in ["00,     ", "12345678", ",1234567", "-1,     ", "12,"] {
-            assert_eq!(short_integer(text.as_bytes()), None, "{text}");
+        for text in ["", "00", "012345678", ",1234567", "-1", "18446744073709551616"] {
+            assert_eq!(Cursor { rest: text.as_bytes() }.integer(), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn text_ends_at_its_first_special_byte() {
+        for (length, byte) in (0..20).flat_map(|length| (0..=255).map(move |byte| (length, byte))) {
+            let text = [b"\"", &[b'#'; 20][..length], &[byte], b"\""].concat();
+            let expected = match byte {
+                b'"' => Some(length),
+                b'\\' | ..b' ' => None,
+                _ => Some(length + 1),
+            };
+            assert_eq!(Cursor { rest: &text }.text().map(<[u8]>::len), expected, "{text:?}");
         }
     }
 

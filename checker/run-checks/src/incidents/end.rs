@@ -30,7 +30,7 @@ impl End {
 /// What shows that the system is back.
 pub(super) enum Recovery<'a> {
     /// The requests of its clients.
-    ByRequests { writes: Requests, all: Requests, calms: &'a [Calm] },
+    ByRequests { writes: Requests<'a>, all: Requests<'a>, calms: &'a [Calm] },
     /// The heal, because a `test` is one operation that spans all its faults.
     WithHeal,
 }
@@ -38,7 +38,7 @@ pub(super) enum Recovery<'a> {
 impl<'a> Recovery<'a> {
     pub(super) fn of(
         history: &History,
-        timeline: &Timeline<'_>,
+        timeline: &Timeline<'a>,
         demands: &Demands,
         calms: &'a [Calm],
     ) -> Self {

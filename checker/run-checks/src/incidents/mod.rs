@@ -8,6 +8,7 @@
 
 mod comparison;
 mod end;
+mod gaps;
 mod unprovoked;
 
 use std::collections::BTreeSet;
@@ -19,9 +20,8 @@ use checker_timeline::demands::Demands;
 use checker_timeline::faults::{by_fault, faults};
 use checker_timeline::host::Host;
 use checker_timeline::leaders::Leaders;
-use checker_timeline::outages::{Gaps, Selection, Success, Timeline};
+use checker_timeline::outages::Timeline;
 use checker_timeline::shard_leaders::ShardLeaders;
-use checker_timeline::suite::is_single_test;
 use checker_timeline::symptoms::Processes;
 use serde::{Deserialize, Serialize};
 
@@ -88,8 +88,13 @@ pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
 
 /// The same for a run, whose calm times and host are known.
 pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host) -> Vec<Incident> {
+    // Without faults, only the phase `drive` says when clients expect service.
+    if faults(history).is_empty() && history.phase("drive").is_none() {
+        return Vec::new();
+    }
+
     let timeline = Timeline::of(history);
-    let mut incidents = of_faults(history, &Recovery::of(history, &timeline, demands, calms));
+    let mut incidents = of_faults(history, &timeline, demands, calms);
     if !calms.is_empty() {
         comparison::add(&mut incidents, calms, host);
     }
@@ -101,13 +106,18 @@ pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host)
     incidents.sort_by_key(|incident| incident.began);
     add_leaders(&mut incidents, history);
     add_isolations(&mut incidents, history);
-    add_gaps(&mut incidents, history, &timeline, demands);
+    gaps::add(&mut incidents, history, &timeline, demands);
     add_exits(&mut incidents, history);
     incidents
 }
 
 /// Returns the incidents that faults began, with only their faults and times.
-fn of_faults(history: &History, recovery: &Recovery<'_>) -> Vec<Incident> {
+fn of_faults(
+    history: &History,
+    timeline: &Timeline<'_>,
+    demands: &Demands,
+    calms: &[Calm],
+) -> Vec<Incident> {
     let plans = by_fault(history, Stage::Plan);
     let planned = |id: &str| plans.get(&Some(id)).map_or(0, |plan| plan.time);
     let injected = faults(history).into_iter().filter(|fault| fault.began.is_some());
@@ -116,6 +126,7 @@ fn of_faults(history: &History, recovery: &Recovery<'_>) -> Vec<Incident> {
         return Vec::new();
     }
 
+    let recovery = Recovery::of(history, timeline, demands, calms);
     let last_heal = history.phase("heal").map_or(u64::MAX, |phase| phase.time);
 
     let mut incidents: Vec<Incident> = Vec::new();
@@ -183,61 +194,6 @@ fn add_isolations(incidents: &mut [Incident], history: &History) {
             incident.leader_isolated |=
                 conditions.is_up(leader) && conditions.call_for_failover(leader);
         }
-    }
-}
-
-fn add_gaps(
-    incidents: &mut [Incident],
-    history: &History,
-    timeline: &Timeline<'_>,
-    demands: &Demands,
-) {
-    if is_single_test(history) {
-        return; // It has no clients.
-    }
-    // The final reads include no writes.
-    let writes_end = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
-    let acknowledged = Timeline::counting(history, Success::Ok);
-    let of_all = LongestGaps::of(timeline, Selection::All);
-    let of_writes = LongestGaps::of(&acknowledged, Selection::Writes(demands));
-    let of_reads = LongestGaps::of(&acknowledged, Selection::Reads(demands));
-
-    let mut next = u64::MAX;
-    for incident in incidents.iter_mut().rev() {
-        // Clients that hang in reads attempt no write, and the other way round.
-        if of_writes.exist() {
-            let total = of_all.during(incident, next.min(writes_end));
-            incident.write_gap_ns = of_writes.during(incident, next).max(total);
-        }
-        if of_reads.exist() {
-            incident.read_gap_ns =
-                of_reads.during(incident, next).max(of_all.during(incident, next));
-        }
-        next = incident.began;
-    }
-}
-
-/// Finds the longest gap of some operations in each incident.
-struct LongestGaps<'a> {
-    timeline: &'a Timeline<'a>,
-    selection: Selection<'a>,
-    gaps: Gaps,
-}
-
-impl<'a> LongestGaps<'a> {
-    fn of(timeline: &'a Timeline<'a>, selection: Selection<'a>) -> Self {
-        Self { timeline, selection, gaps: timeline.gaps(selection, 0) }
-    }
-
-    fn exist(&self) -> bool {
-        !self.gaps.long.is_empty()
-    }
-
-    /// A gap that begins in an incident counts `until` a later time: reads may return after writes.
-    fn during(&self, incident: &Incident, until: u64) -> Option<u64> {
-        let own = self.gaps.overlapping(&(incident.began..incident.end())).iter();
-        own.map(|gap| self.timeline.part(self.selection, gap, &(incident.began..until)).length())
-            .max()
     }
 }
 

@@ -73,9 +73,13 @@ impl<'a> Outages<'a> {
         }
         let has_writes = history.views().any(|it| demands.is_write(&it));
         let selection = if has_writes { Selection::Writes(demands) } else { Selection::All };
+        let gaps = timeline.gaps(selection, OUTAGE_MIN);
+        if gaps.long.is_empty() {
+            return None; // That saves sorting all successes.
+        }
         let usual = usual_pause(timeline, selection)?;
         let length_min = usual.saturating_mul(MISSED_WRITES_MIN).max(OUTAGE_MIN);
-        Some(Self { timeline, selection, length_min, gaps: timeline.gaps(selection, length_min) })
+        Some(Self { timeline, selection, length_min, gaps })
     }
 
     /// Lists those that begin in a time, and are long enough before it ends.
@@ -99,8 +103,8 @@ fn usual_pause(timeline: &Timeline<'_>, selection: Selection<'_>) -> Option<u64>
     let mut successes = Vec::from_iter(served.map(|(_, time)| time.end));
     successes.sort_unstable();
     let mut pauses = Vec::from_iter(successes.windows(2).map(|pair| pair[1] - pair[0]));
-    pauses.sort_unstable();
-    pauses.get(pauses.len() / 2).copied()
+    let middle = pauses.len() / 2;
+    if pauses.is_empty() { None } else { Some(*pauses.select_nth_unstable(middle).1) }
 }
 
 /// Lists the series of elections within a time.

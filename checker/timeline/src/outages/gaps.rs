@@ -13,7 +13,8 @@ use std::ops::Range;
 
 use checker_base::history::NEVER;
 
-use super::{Change, Selection, Step, Timeline};
+use super::steps::{Change, Step};
+use super::{Selection, Timeline};
 use crate::pauses::paused;
 
 /// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
@@ -72,11 +73,13 @@ impl Gap {
         self.to - self.from - self.paused
     }
 
-    /// Returns its part in a time, in which the clients had these pauses.
+    /// Returns its part in a time, in which the clients had these pauses, which are in order.
     pub(super) fn within(&self, time: &Range<u64>, pauses: &[Range<u64>]) -> Self {
         let from = self.from.max(time.start);
         let to = self.to.min(time.end).max(from);
         let idle = self.idle.0.clamp(from, to)..self.idle.1.clamp(from, to);
+        let pauses = &pauses[pauses.partition_point(|pause| pause.end <= from)..];
+        let pauses = &pauses[..pauses.partition_point(|pause| pause.start < to)];
         let paused_otherwise = paused(pauses, &(from..to)) - paused(pauses, &idle);
         Self { from, to, paused: idle.end - idle.start + paused_otherwise, ..*self }
     }
@@ -116,6 +119,11 @@ impl<'a> GapTracker<'a> {
             Change::Invocation { end } => self.begin(step.time, step.place, end),
             Change::Completion { is_success } => self.end(step.time, step.place, is_success),
         }
+    }
+
+    /// Removes the last gap that is listed so far.
+    pub(super) fn take_last(&mut self) -> Option<Gap> {
+        self.gaps.long.pop()
     }
 
     pub(super) fn finish(mut self, timeline: &Timeline<'_>, selection: Selection<'_>) -> Gaps {

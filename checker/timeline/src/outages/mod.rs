@@ -12,6 +12,7 @@ mod gaps;
 mod rests;
 mod service;
 mod slow_host;
+mod steps;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,6 +22,7 @@ use checker_base::history::{Access, History, NEVER, Outcome, View};
 use self::gaps::GapTracker;
 pub use self::gaps::{Gap, Gaps};
 pub use self::service::{Requests, Service};
+use self::steps::Change;
 use crate::between::begun_before;
 use crate::demands::Demands;
 use crate::pauses::{paused, united, writes_held};
@@ -35,8 +37,6 @@ pub struct Timeline<'a> {
     ends: Vec<u32>,
     /// The latest of them up to each operation.
     latest_ends: Vec<u32>,
-    /// Each invocation and completion in order, with the position of its operation.
-    events: Vec<(u32, u32)>,
     /// The times in which clients were not allowed to send anything.
     rests: Vec<Range<u64>>,
     /// The same for writes.
@@ -74,20 +74,32 @@ impl<'a> Timeline<'a> {
     pub fn counting(history: &'a History, success: Success) -> Self {
         let ends = history.ends();
         let latest_ends = running_maximum(&ends);
-        let events = events(history, &ends, 0..ends.len());
         let rests = rests::of(history, &ends);
         let without_writes = united(rests.iter().cloned().chain([writes_held(history)]));
         let is_of_run = history.phase("drive").is_some();
-        Self { history, is_of_run, success, ends, latest_ends, events, rests, without_writes }
+        Self { history, is_of_run, success, ends, latest_ends, rests, without_writes }
     }
 
     /// Returns the gaps of some operations. It lists only those that are `longer_than` a time.
     pub fn gaps(&self, selection: Selection<'_>, longer_than: u64) -> Gaps {
         let mut tracker = GapTracker::new(self.pauses(selection), longer_than);
-        for step in self.steps(&self.events).filter(|it| self.includes(selection, &it.operation)) {
+        for step in self.steps(self.selected(selection, self.places())) {
             tracker.add(&step);
         }
         tracker.finish(self, selection)
+    }
+
+    /// Visits all gaps of some operations in order. Nearly each success ends one, so a list of them
+    /// would be larger than the history.
+    pub fn visit_gaps(&self, selection: Selection<'_>, mut visit: impl FnMut(&Gap)) {
+        let mut tracker = GapTracker::new(self.pauses(selection), 0);
+        for step in self.steps(self.selected(selection, self.places())) {
+            tracker.add(&step);
+            if let Some(gap) = tracker.take_last() {
+                visit(&gap);
+            }
+        }
+        tracker.finish(self, selection).long.iter().for_each(visit);
     }
 
     /// Returns the gaps of each group of operations, such as those of each node. `plan` returns the
@@ -98,7 +110,7 @@ impl<'a> Timeline<'a> {
         plan: impl Fn(Group, &View<'a>) -> (Selection<'a>, u64),
     ) -> BTreeMap<Group, Gaps> {
         let mut trackers = BTreeMap::new();
-        for step in self.steps(&self.events) {
+        for step in self.steps(self.selected(Selection::All, self.places())) {
             let Some(group) = group(&step.operation) else { continue };
             let (_, tracker) = trackers.entry(group).or_insert_with(|| {
                 let (selection, longer_than) = plan(group, &step.operation);
@@ -111,15 +123,16 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns what became of the requests of some operations.
-    pub fn requests(&self, selection: Selection<'_>) -> Requests {
-        let included = self.waits(selection).rev();
-        Requests::of(included.map(|(operation, time)| (time, self.is_success(&operation))))
+    pub fn requests(&self, selection: Selection<'_>) -> Requests<'a> {
+        let backwards = self.selected(selection, self.places()).rev();
+        let operations = backwards.map(|place| self.history.view(place));
+        Requests::of(self.history, operations.map(|it| (it, self.is_success(&it))))
     }
 
     /// Lists some operations in the order of their invocations, each with the time for which its
     /// client waited.
     pub fn waits(&self, selection: Selection<'_>) -> impl DoubleEndedIterator<Item = Wait<'a>> {
-        self.waits_among(selection, 0..self.ends.len())
+        self.waits_among(selection, self.places())
     }
 
     /// Lists those of them that began in a time.
@@ -156,9 +169,10 @@ impl<'a> Timeline<'a> {
 
     /// Returns until when operations of any kind only failed, from a time on.
     fn end_of_failures(&self, from: u64) -> u64 {
-        let first = self.events.partition_point(|(event, _)| self.time_of(*event) <= from);
+        let places = self.places_around(&(from..u64::MAX)).start..self.ends.len();
+        let steps = self.steps(self.selected(Selection::All, places));
         let mut end = from;
-        for step in self.steps(&self.events[first..]) {
+        for step in steps.skip_while(|step| step.time <= from) {
             match step.change {
                 Change::Completion { is_success: true } => break,
                 Change::Completion { is_success: false } => end = step.time,
@@ -173,11 +187,24 @@ impl<'a> Timeline<'a> {
         selection: Selection<'_>,
         places: Range<usize>,
     ) -> impl DoubleEndedIterator<Item = Wait<'a>> {
-        let included = places.filter(move |it| self.includes(selection, &self.history.view(*it)));
-        included.map(|place| {
+        self.selected(selection, places).map(|place| {
             let operation = self.history.view(place);
             (operation, operation.invoked_time()..self.time_of(self.ends[place]))
         })
+    }
+
+    /// Returns the positions of all operations.
+    fn places(&self) -> Range<usize> {
+        0..self.ends.len()
+    }
+
+    /// Lists those of some positions whose operations are selected.
+    fn selected(
+        &self,
+        selection: Selection<'_>,
+        places: Range<usize>,
+    ) -> impl DoubleEndedIterator<Item = usize> {
+        places.filter(move |place| self.includes(selection, &self.history.view(*place)))
     }
 
     /// Returns positions among which are all operations that were open during a time.
@@ -215,54 +242,6 @@ impl<'a> Timeline<'a> {
         };
         if is_about_writes { &self.without_writes } else { &self.rests }
     }
-
-    /// Lists some events, each given with the position of its operation.
-    fn steps(&self, events: &[(u32, u32)]) -> impl Iterator<Item = Step<'a>> {
-        let steps = events.iter().map(|&(event, place)| {
-            let operation = self.history.view(place as usize);
-            let change = if operation.invoked() == event as usize {
-                Change::Invocation { end: self.ends[place as usize] }
-            } else {
-                Change::Completion { is_success: self.is_success(&operation) }
-            };
-            Step { time: self.history.time(event as usize), place, operation, change }
-        });
-        steps.filter(|step| !step.operation.failed_as_planned())
-    }
-}
-
-/// An event of an operation.
-struct Step<'a> {
-    time: u64,
-    /// The position of the operation.
-    place: u32,
-    operation: View<'a>,
-    change: Change,
-}
-
-#[derive(Clone, Copy)]
-enum Change {
-    /// `end` is the event of the completion, or [`NEVER`].
-    Invocation {
-        end: u32,
-    },
-    Completion {
-        is_success: bool,
-    },
-}
-
-/// Returns the invocations and completions of some operations in order, each with the position of
-/// its operation.
-fn events(history: &History, ends: &[u32], places: Range<usize>) -> Vec<(u32, u32)> {
-    let mut events = Vec::with_capacity(2 * places.len());
-    for place in places {
-        events.push((history.operations()[place].invoked, place as u32));
-        if ends[place] != NEVER {
-            events.push((ends[place], place as u32));
-        }
-    }
-    events.sort_unstable();
-    events
 }
 
 fn running_maximum(values: &[u32]) -> Vec<u32> {

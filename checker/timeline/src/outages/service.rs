@@ -1,6 +1,6 @@
 //! When the system first served a request that began after some time, such as a heal.
 
-use std::ops::Range;
+use checker_base::history::{History, NEVER, View};
 
 /// What became of the requests that began at or after some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,8 +13,13 @@ pub enum Service {
     NotRequested,
 }
 
-/// For some requests, in order: when each began, and what became of it and of the later ones.
-pub struct Requests(Vec<(u64, Service)>);
+/// What became of some requests.
+pub struct Requests<'a> {
+    history: &'a History,
+    /// For each in order: the event of its invocation, and the first success of it or a later one,
+    /// or [`NEVER`].
+    events: Vec<(u32, u32)>,
+}
 
 impl Service {
     /// Returns the time of the first success, if there was one.
@@ -26,31 +31,39 @@ impl Service {
     }
 }
 
-impl Requests {
-    /// Takes the time of each request, and whether it succeeded. The last request comes first.
-    pub(super) fn of(backwards: impl Iterator<Item = (Range<u64>, bool)>) -> Self {
-        let mut requests = Vec::new();
-        let mut service = Service::NeverServed;
-        for (time, is_success) in backwards {
+impl<'a> Requests<'a> {
+    /// Takes each request, and whether it succeeded. The last request comes first.
+    pub(super) fn of(
+        history: &'a History,
+        backwards: impl Iterator<Item = (View<'a>, bool)>,
+    ) -> Self {
+        let mut events = Vec::new();
+        let mut first_success = NEVER;
+        for (request, is_success) in backwards {
             if is_success {
-                service = Service::Served(time.end.min(service.time().unwrap_or(u64::MAX)));
+                first_success = first_success.min(request.operation().completed);
             }
-            requests.push((time.start, service));
+            events.push((request.operation().invoked, first_success));
         }
-        requests.reverse();
-        Self(requests)
+        events.reverse();
+        Self { history, events }
     }
 
     pub fn since(&self, time: u64) -> Service {
-        self.first(time).map_or(Service::NotRequested, |(_, service)| service)
+        match self.first(time) {
+            None => Service::NotRequested,
+            Some((_, NEVER)) => Service::NeverServed,
+            Some((_, success)) => Service::Served(self.history.time(success as usize)),
+        }
     }
 
     /// Returns when the first request began, from a time on.
     pub fn first_since(&self, time: u64) -> Option<u64> {
-        self.first(time).map(|(began, _)| began)
+        self.first(time).map(|(invoked, _)| self.history.time(invoked as usize))
     }
 
-    fn first(&self, time: u64) -> Option<(u64, Service)> {
-        self.0.get(self.0.partition_point(|(began, _)| *began < time)).copied()
+    fn first(&self, time: u64) -> Option<(u32, u32)> {
+        let earlier = self.events.partition_point(|(it, _)| self.history.time(*it as usize) < time);
+        self.events.get(earlier).copied()
     }
 }

@@ -6,7 +6,8 @@
 use std::ops::Range;
 
 use super::gaps::GapTracker;
-use super::{Change, Gap, Selection, Timeline, events};
+use super::steps::Change;
+use super::{Gap, Selection, Timeline};
 use crate::host::{Exemption, Host};
 use crate::pauses::{united, without};
 use crate::responses::is_error_response;
@@ -45,10 +46,10 @@ impl Timeline<'_> {
 
     /// Lists the parts of an outage in which its requests waited, or no others succeeded either.
     fn explainable(&self, selection: Selection<'_>, outage: &Range<u64>) -> Vec<Range<u64>> {
-        let events = events(self.history, &self.ends, self.places_around(outage));
+        let around = self.selected(Selection::All, self.places_around(outage));
         let mut others = GapTracker::new(&self.rests, OTHER_GAP_MAX);
         let mut have_others_succeeded = false;
-        for step in self.steps(&events).filter(|it| !self.includes(selection, &it.operation)) {
+        for step in self.steps(around).filter(|it| !self.includes(selection, &it.operation)) {
             let is_success = matches!(step.change, Change::Completion { is_success: true });
             have_others_succeeded |= is_success && outage.contains(&step.time);
             others.add(&step);

@@ -159,6 +159,8 @@ impl Clients {
         }
 
         let mut tallies = BTreeMap::<Group, Tally>::new();
+        // There may be many keys. The targets of each follow one another, so they need no look-up.
+        let mut of_keys: Vec<(Group, Tally)> = Vec::new();
         for (target, tally) in counted {
             let Some(tally) = self.without_redirects(&target, tally) else { continue };
             let Target { kind, key, node, .. } = target;
@@ -170,9 +172,14 @@ impl Clients {
                 }
             }
             if let Some(key) = key {
-                *tallies.entry(Group::Key { kind, key }).or_default() += tally;
+                let group = Group::Key { kind, key };
+                match of_keys.last_mut() {
+                    Some((last, sum)) if *last == group => *sum += tally,
+                    _ => of_keys.push((group, tally)),
+                }
             }
         }
+        tallies.append(&mut BTreeMap::from_iter(of_keys));
         Some(Window { from, to, tallies })
     }
 

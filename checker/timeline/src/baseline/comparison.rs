@@ -67,7 +67,7 @@ impl Comparison {
         let mut all_look_worse = false;
         let mut shortfall_starts = Vec::new();
 
-        for group in window.tallies.keys() {
+        for (group, now) in window.groups() {
             // While nothing at all is served, a window says nothing about single keys or nodes.
             if successes == 0 && matches!(group, Group::Key { .. } | Group::Node { .. }) {
                 continue;
@@ -76,11 +76,11 @@ impl Comparison {
                 if !self.is_in_scope(measure, group) {
                     continue;
                 }
-                match baseline.impression(measure, group, &window, &self.latest) {
+                match baseline.impression(measure, (group, now), &window, &self.latest) {
                     Impression::NotShown => {}
                     Impression::Undecided => {
                         if let Some(series) = self.series.get_mut(&(measure, group.clone())) {
-                            series.tally += window.tally(group);
+                            series.tally += now;
                         }
                     }
                     Impression::AsBefore => {

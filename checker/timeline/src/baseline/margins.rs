@@ -107,15 +107,14 @@ impl Baseline {
         }
     }
 
-    /// Compares a group in a window, which is the last of the `latest` ones.
+    /// Compares a group, with its tally `now`, in a window that is the last of the `latest` ones.
     pub(super) fn impression(
         &self,
         measure: Measure,
-        group: &Group,
+        (group, now): (&Group, Tally),
         window: &Window,
         latest: &Windows,
     ) -> Impression {
-        let now = window.tally(group);
         let is_shown = match (measure, group) {
             // The clients choose the keys, so only errors lower the rate of a single one.
             (Measure::Rate, Group::Key { .. }) => false,

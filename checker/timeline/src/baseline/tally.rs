@@ -103,6 +103,11 @@ impl Window {
     pub(super) fn tally(&self, group: &Group) -> Tally {
         Tally { length: self.length(), ..self.tallies.get(group).copied().unwrap_or_default() }
     }
+
+    /// Lists its groups with their tallies.
+    pub(super) fn groups(&self) -> impl Iterator<Item = (&Group, Tally)> {
+        self.tallies.iter().map(|(group, tally)| (group, Tally { length: self.length(), ..*tally }))
+    }
 }
 
 impl Windows {

@@ -1,6 +1,9 @@
 //! Final reads: after the heal clients read every object again. An acknowledged write that is lost
 //! permanently shows up there at the latest. The phase names the nodes if each must be read.
 
+use std::borrow::Cow;
+use std::collections::HashSet;
+
 use checker_base::history::{History, Outcome, View};
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
@@ -9,51 +12,49 @@ use serde_json::Value;
 /// Name of the check.
 pub const NAME: &str = "final-reads";
 
+/// The most missing keys that the report names.
+const NAMED_MAX: usize = 10;
+
 /// Checks that each of `keys` was read after the heal.
 pub fn check(history: &History, keys: &[String]) -> CheckReport {
-    check_by(history, keys, reveals)
+    check_by(history, keys, revealed)
 }
 
 /// Checks that each custom object of `keys` was read after the heal. Any operation on it counts,
 /// because clients then send only those that reveal its state.
 pub fn check_custom(history: &History, keys: &[String]) -> CheckReport {
-    check_by(history, keys, |view, key| view.key().is_some_and(|name| name == key))
+    check_by(history, keys, |view| Vec::from_iter(view.key()))
 }
 
-fn check_by(
-    history: &History,
+/// `revealed` returns the keys whose state an operation shows.
+fn check_by<'a>(
+    history: &'a History,
     keys: &[String],
-    reveals: impl Fn(View<'_>, &str) -> bool,
+    revealed: impl Fn(View<'a>) -> Vec<Cow<'a, str>>,
 ) -> CheckReport {
     let Some(phase) = history.phase("final-reads") else {
         return CheckReport::new(NAME, Verdict::Unknown, "the run ended before its final reads");
     };
-    let reads: Vec<_> = history
-        .views()
-        .filter(|view| view.outcome() == Outcome::Ok && view.invoked_time() >= phase.time)
-        .collect();
-    let read_back = |key: &str, node: Option<&str>| {
-        let is_on_node = |view: &View<'_>| node.is_none() || view.node() == node;
-        reads.iter().any(|view| is_on_node(view) && reveals(*view, key))
-    };
 
-    // Eventually consistent objects are read on every node.
-    let nodes: Vec<_> =
-        phase.value["nodes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let mut missing = Vec::new();
-    for key in keys {
-        if nodes.is_empty() && !read_back(key, None) {
-            missing.push(key.clone());
-        }
-        for &node in &nodes {
-            if !read_back(key, Some(node)) {
-                missing.push(format!("{key} on {node}"));
-            }
+    // Eventually consistent objects are read on every node. For others, no node counts.
+    let named = phase.value["nodes"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let mut nodes = Vec::from_iter(named.map(Some));
+    let is_by_node = !nodes.is_empty();
+    if !is_by_node {
+        nodes.push(None);
+    }
+
+    let mut read = HashSet::new();
+    for view in history.views() {
+        if view.outcome() == Outcome::Ok && view.invoked_time() >= phase.time {
+            let node = if is_by_node { view.node() } else { None };
+            read.extend(revealed(view).into_iter().map(|key| (key, node)));
         }
     }
+    let wanted = keys.iter().flat_map(|key| nodes.iter().map(move |node| (Cow::from(key), *node)));
+    let missing = Vec::from_iter(wanted.filter(|wanted| !read.contains(wanted)));
     if !missing.is_empty() {
-        let detail = format!("not read after the heal: {}", missing.join(", "));
-        return CheckReport::new(NAME, Verdict::Unknown, detail);
+        return CheckReport::new(NAME, Verdict::Unknown, describe_missing(&missing));
     }
 
     let detail = match keys.len() {
@@ -63,23 +64,36 @@ fn check_by(
     CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
-/// Whether an operation reveals the state of an object. For a queue that is a dequeue that found it
-/// empty, for a stream a poll that found its end, for a lock that it was acquired.
-fn reveals(view: View<'_>, key: &str) -> bool {
-    if view.f() == "txn" {
-        let reads_key =
-            |step: &Value| matches!(step[0].as_str(), Some("r" | "read")) && step[1] == *key;
-        return view.value().as_array().is_some_and(|steps| steps.iter().any(reads_key));
-    }
-    if view.key().is_none_or(|name| name != key) {
-        return false;
-    }
-    match view.f() {
+/// Names the first keys that were not read, each with its node if that matters.
+fn describe_missing(missing: &[(Cow<'_, str>, Option<&str>)]) -> String {
+    let named = Vec::from_iter(missing.iter().take(NAMED_MAX).map(|(key, node)| match node {
+        Some(node) => format!("{key} on {node}"),
+        None => key.to_string(),
+    }));
+    let more = match missing.len() - named.len() {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    format!("not read after the heal: {}{more}", named.join(", "))
+}
+
+/// Returns the keys whose state an operation reveals. For a queue that takes a dequeue that found
+/// it empty, for a stream a poll that found its end, for a lock that it was acquired.
+fn revealed(view: View<'_>) -> Vec<Cow<'_, str>> {
+    let reveals_own_key = match view.f() {
+        "txn" => return keys_read(&view.value()),
         "read" | "contains" | "acquire" | "generate" | "echo" => true,
         "dequeue" | "receive" => view.value() == Value::Null,
         "poll" => view.value().as_array().is_some_and(Vec::is_empty),
         _ => false,
-    }
+    };
+    Vec::from_iter(view.key().filter(|_| reveals_own_key))
+}
+
+fn keys_read(transaction: &Value) -> Vec<Cow<'static, str>> {
+    let steps = transaction.as_array().into_iter().flatten();
+    let reads = steps.filter(|step| matches!(step[0].as_str(), Some("r" | "read")));
+    reads.filter_map(|read| Some(read[1].as_str()?.to_string().into())).collect()
 }
 
 #[cfg(test)]
@@ -132,6 +146,18 @@ mod tests {
         };
         assert_eq!(evaluate(json!(["n1"])).verdict, Verdict::Valid);
         assert_eq!(evaluate(json!(["n1", "n2"])).detail, "not read after the heal: k on n2");
+    }
+
+    #[test]
+    fn report_names_only_the_first_of_many_keys() {
+        let phase = json!({ "index": 0, "time": 0, "process": "nemesis", "type": "info", "f": "phase", "value": { "phase": "final-reads" } });
+        let history = History::pair(vec![serde_json::from_value(phase).unwrap()]).unwrap();
+        let keys = Vec::from_iter((0..5_000).map(|number| format!("k{number}")));
+        let detail = check(&history, &keys).detail;
+        assert!(
+            detail.ends_with(": k0, k1, k2, k3, k4, k5, k6, k7, k8, k9 and 4990 more"),
+            "{detail}"
+        );
     }
 
     #[test]

@@ -18,7 +18,7 @@
 
 use std::collections::VecDeque;
 
-use super::explain::Operation;
+use super::operation::Contradiction;
 
 /// The number of a block, in the order of first completions.
 pub(super) type Number = u64;
@@ -30,16 +30,12 @@ pub(super) const INITIAL: Number = 0;
 #[derive(Debug)]
 pub(super) struct Blocks {
     zones: VecDeque<Zone>,
-    /// The operations that delimit each block. The initial value has none.
-    proofs: VecDeque<Proof>,
     /// The number of the first block in `zones`.
     forgotten: Number,
     /// The first block that is not settled.
     settled: Number,
     /// The settled block with the greatest `last`, and that value.
     furthest: Option<(Number, u64)>,
-    /// How many closed blocks are kept for explanations.
-    remembered: usize,
 }
 
 /// The events of a block's first completion and last invocation.
@@ -49,50 +45,32 @@ struct Zone {
     last: u64,
 }
 
-/// The operations that delimit a block.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Proof {
-    /// The operation that completed first.
-    pub(super) first: Option<Operation>,
-    /// The operation that was invoked last.
-    pub(super) last: Option<Operation>,
-}
-
 impl Blocks {
     /// Creates the block of the initial value, which precedes every event. Events count from 1.
-    pub(super) fn new(remembered: usize) -> Self {
+    pub(super) fn new() -> Self {
         Self {
             zones: VecDeque::from([Zone { first: 0, last: 0 }]),
-            proofs: VecDeque::from([Proof::default()]),
             forgotten: INITIAL,
             settled: INITIAL,
             furthest: None,
-            remembered,
         }
     }
 
-    /// Adds a block that appears when `proof` completes at event `now`. `last` is the last
-    /// invocation of its operations.
-    pub(super) fn add(&mut self, now: u64, last: u64, proof: Operation) -> Number {
+    /// Adds a block that appears with a completion at event `now`. `last` is the last invocation of
+    /// its operations.
+    pub(super) fn add(&mut self, now: u64, last: u64) -> Number {
         self.zones.push_back(Zone { first: now, last });
-        self.proofs.push_back(Proof { first: Some(proof), last: Some(proof) });
         self.forgotten + self.zones.len() as Number - 1
     }
 
-    /// Adds an operation to a block that is not closed. Fails with a block that contradicts it.
-    pub(super) fn join(
-        &mut self,
-        block: Number,
-        invoked: u64,
-        operation: &Operation,
-    ) -> Result<(), Number> {
+    /// Adds an operation to a block that is not closed. Fails if another block contradicts it.
+    pub(super) fn join(&mut self, block: Number, invoked: u64) -> Result<(), Contradiction> {
         let place = (block - self.forgotten) as usize;
         let Zone { first, last: before } = self.zones[place];
         if invoked <= before {
             return Ok(());
         }
         self.zones[place].last = invoked;
-        self.proofs[place].last = Some(*operation);
         if block < self.settled {
             self.reach(block, invoked);
         }
@@ -103,19 +81,16 @@ impl Blocks {
         let between = self.zones.range(from..).take_while(|zone| zone.first < invoked);
         for (other, zone) in (from..).zip(between) {
             if zone.last > first && other != place {
-                return Err(self.forgotten + other as Number);
+                return Err(Contradiction);
             }
         }
         Ok(())
     }
 
-    /// Returns the settled block that closes this one, if it is closed. That block may have been
-    /// forgotten.
-    pub(super) fn closed_by(&self, block: Number) -> Option<Number> {
-        let (other, last) = self.furthest?;
-        let first = self.zone(block).map(|zone| zone.first);
-        let is_closed = other != block && first.is_none_or(|first| first < last);
-        is_closed.then_some(other)
+    /// Whether a block must precede a settled one. It may have been forgotten.
+    pub(super) fn is_closed(&self, block: Number) -> bool {
+        let Some((other, last)) = self.furthest else { return false };
+        other != block && self.zone(block).is_none_or(|zone| zone.first < last)
     }
 
     /// Settles all blocks that completed before `first_open`, the first invocation of an open
@@ -125,33 +100,16 @@ impl Blocks {
             self.reach(self.settled, zone.last);
             self.settled += 1;
         }
-        while self.zones.len() > self.remembered && self.is_superfluous(self.forgotten) {
+        while self.is_superfluous(self.forgotten) {
             self.zones.pop_front();
-            self.proofs.pop_front();
             self.forgotten += 1;
         }
-    }
-
-    /// Whether a block has been forgotten.
-    pub(super) fn is_forgotten(&self, block: Number) -> bool {
-        block < self.forgotten
-    }
-
-    /// Returns the operations that delimit a block, or none if it has been forgotten.
-    pub(super) fn proof(&self, block: Number) -> Proof {
-        let place = block.checked_sub(self.forgotten);
-        place.and_then(|place| self.proofs.get(place as usize)).copied().unwrap_or_default()
-    }
-
-    /// Returns the operations that delimit the blocks in memory.
-    pub(super) fn operations(&self) -> impl Iterator<Item = &Operation> {
-        self.proofs.iter().flat_map(|proof| proof.first.iter().chain(&proof.last))
     }
 
     /// Returns the number of blocks that operations can still join.
     pub(super) fn live(&self) -> usize {
         let end = self.forgotten + self.zones.len() as Number;
-        (self.forgotten..end).filter(|block| self.closed_by(*block).is_none()).count()
+        (self.forgotten..end).filter(|block| !self.is_closed(*block)).count()
     }
 
     #[cfg(test)]
@@ -166,7 +124,7 @@ impl Blocks {
 
     /// Whether a block can be forgotten: it is closed and closes no other block.
     fn is_superfluous(&self, block: Number) -> bool {
-        block < self.settled && self.closed_by(block).is_some()
+        block < self.settled && self.is_closed(block)
     }
 
     /// Raises the greatest `last` of a settled block.

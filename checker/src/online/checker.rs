@@ -11,14 +11,14 @@ use checker_timeline::plan::RunPlan;
 
 use super::followed::Followed;
 use super::prefix::Prefix;
-use super::registers::Registers;
+use super::registers::{Detection, Registers};
 use super::traces::Traces;
 use crate::checks;
 use crate::settings::Settings;
 
 /// The most events that are kept while the model is unknown.
 const UNDETERMINED_EVENTS_MAX: usize = 100_000;
-/// The most events of registers that are kept in case that a value repeats too early.
+/// The most events of registers that are kept for the offline checker.
 const FALLBACK_EVENTS_MAX: u64 = 200_000;
 
 /// Checks a history event by event, and the traces of the nodes with it.
@@ -28,8 +28,8 @@ const FALLBACK_EVENTS_MAX: u64 = 200_000;
 #[derive(Debug)]
 pub struct Checker {
     registers: Option<Registers>,
-    /// The history of the registers, for keys that [`Registers`] cannot check. Dropped after many
-    /// events if there is no such key.
+    /// The history of the registers, for keys that [`Registers`] cannot check, and to explain what
+    /// it detects. Dropped after many events if there is no such key.
     fallback: Option<Prefix>,
     /// The history of everything but registers.
     prefix: Option<Prefix>,
@@ -54,7 +54,7 @@ impl Checker {
             if models.is_empty() { None } else { Some(Prefix::new(models, settings)) }
         };
         Self {
-            registers: if registers.is_empty() { None } else { Some(Registers::new()) },
+            registers: if registers.is_empty() { None } else { Some(Registers::default()) },
             fallback: prefix(registers),
             prefix: prefix(others),
             undetermined: models.is_empty().then(Vec::new),
@@ -144,7 +144,7 @@ impl Checker {
         let begin_empty = self.settings.options.initial.is_empty();
         let is_register_write = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
         if begin_empty && waiting.into_iter().any(is_register_write) {
-            self.registers = Some(Registers::new());
+            self.registers = Some(Registers::default());
             self.fallback = prefix;
         } else {
             self.prefix = prefix;
@@ -156,17 +156,23 @@ impl Checker {
             prefix.push(event)?;
         }
         let Some(registers) = &mut self.registers else { return Ok(None) };
-        let violation = registers.push(event)?;
+        let detection = registers.push(event)?;
         if let Some(fallback) = &mut self.fallback {
             fallback.push(event)?;
         }
         if registers.events() == FALLBACK_EVENTS_MAX && !registers.has_left() {
             self.fallback = None;
         }
-        Ok(violation.map(|violation| {
-            let detail = "no order of the operations explains this completion";
-            CheckReport::invalid(linearizability::NAME, detail, vec![violation])
-        }))
+        Ok(detection.map(|detection| self.explain(&detection)))
+    }
+
+    fn explain(&self, detection: &Detection) -> CheckReport {
+        let violations = match self.fallback.as_ref().and_then(Prefix::violation) {
+            Some(report) => report.violations,
+            None => vec![detection.unexplained()],
+        };
+        let detail = "no order of the operations explains this completion";
+        CheckReport::invalid(linearizability::NAME, detail, violations)
     }
 }
 

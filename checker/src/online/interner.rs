@@ -1,6 +1,6 @@
 //! Interns values as numbers, and forgets those that are no longer used.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
 
@@ -20,7 +20,6 @@ impl Symbol {
 #[derive(Debug, Default)]
 pub(super) struct Interner {
     by_value: HashMap<Value, Symbol>,
-    values: HashMap<Symbol, Value>,
     /// How many symbols have been assigned. None is ever reused.
     given: u64,
     /// Unused symbols are removed when there are this many.
@@ -48,35 +47,24 @@ impl Interner {
         let name = Symbol(GIVEN + self.given);
         self.given += 1;
         self.by_value.insert(value.clone(), name);
-        self.values.insert(name, value.clone());
         name
-    }
-
-    /// Returns the value of a symbol that is in use.
-    pub(super) fn value(&self, name: Symbol) -> Value {
-        match name {
-            Symbol::NIL => Value::Null,
-            Symbol(number) if number < GIVEN => number.into(),
-            name => self.values.get(&name).cloned().unwrap_or_default(),
-        }
     }
 
     #[cfg(test)]
     pub(super) fn held(&self) -> usize {
-        self.values.len()
+        self.by_value.len()
     }
 
     /// Whether there are so many symbols that unused ones should be removed.
     pub(super) fn is_sweep_due(&self) -> bool {
-        self.values.len() > self.sweep_at.max(KEPT_MIN)
+        self.by_value.len() > self.sweep_at.max(KEPT_MIN)
     }
 
     /// Removes all symbols that are not in use.
     pub(super) fn sweep(&mut self, in_use: impl Iterator<Item = Symbol>) {
-        let used = in_use.filter_map(|name| self.values.remove_entry(&name)).collect();
-        self.values = used;
-        self.by_value.retain(|_, name| self.values.contains_key(name));
-        self.sweep_at = 2 * self.values.len();
+        let in_use: HashSet<_> = in_use.collect();
+        self.by_value.retain(|_, name| in_use.contains(name));
+        self.sweep_at = 2 * self.by_value.len();
     }
 }
 
@@ -87,19 +75,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn symbols_resolve_to_their_values_and_unused_ones_are_removed() {
+    fn each_value_has_its_own_symbol_and_unused_ones_are_removed() {
         let mut names = Interner::default();
         let all = [json!(null), json!(0), json!(-1), json!("x"), json!([1, 2]), json!(u64::MAX)];
         let ids: Vec<_> = all.iter().map(|value| names.of(value)).collect();
-        for (value, id) in all.iter().zip(&ids) {
-            assert_eq!((names.value(*id), names.of(value)), (value.clone(), *id));
-        }
+        assert_eq!(Vec::from_iter(all.iter().map(|value| names.of(value))), ids);
+        assert_eq!(HashSet::<&Symbol>::from_iter(&ids).len(), all.len());
         for number in 0..KEPT_MIN {
             names.of(&format!("text {number}").into());
         }
         assert!(names.is_sweep_due());
         names.sweep([ids[3], ids[1], ids[3]].into_iter());
-        assert_eq!((names.values.len(), names.by_value.len()), (1, 1));
+        assert_eq!(names.held(), 1);
         assert_eq!(names.of(&all[3]), ids[3]);
         assert_ne!(names.of(&all[2]), ids[2], "a forgotten value gets a name that nobody had");
     }

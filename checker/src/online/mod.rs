@@ -6,12 +6,14 @@
 //! * [`Registers`], with and without cas, are checked at every event if no value repeats while it
 //!   may still be read. The reads determine the order of the values, so it is enough to keep
 //!   *blocks* of operations (`blocks.rs`). Values that can no longer be read without a violation
-//!   are forgotten. So memory depends on the open operations, the unobserved *info* writes, and a
-//!   fixed number of operations per key for explanations.
+//!   are forgotten. So memory depends on the open operations and the unobserved *info* writes.
 //!   Mismatches of failed cas are left to the offline checker.
 //! * Everything else is checked by the offline checker, again and again, on the events so far
 //!   (`prefix.rs`). That takes memory in proportion to the history, and at most a quarter of the
 //!   time.
+//!
+//! Only the offline checker names violations ([`confirm`]). A name depends on forgotten operations,
+//! and even on later ones: a value that nobody wrote may turn out to be read from the future.
 //!
 //! [`Followed`] reports what neither way could check.
 //!
@@ -19,10 +21,11 @@
 
 mod blocks;
 mod checker;
-mod explain;
+mod confirm;
 mod followed;
 mod interner;
 mod open_operations;
+mod operation;
 mod prefix;
 mod register;
 mod registers;
@@ -33,5 +36,6 @@ mod traces;
 mod oracle;
 
 pub use self::checker::Checker;
+pub use self::confirm::confirm;
 pub use followed::Followed;
-pub use registers::Registers;
+pub use registers::{Detection, Registers};

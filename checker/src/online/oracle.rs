@@ -2,12 +2,15 @@
 //!
 //! `FAULTLINE_CASES=<n>` sets the number of histories.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
+use std::io::Write;
 
 use checker_base::history::{Event, EventType, Process};
+use checker_base::report::CheckReport;
 use serde_json::{Value, json};
 
-use super::registers::Registers;
+use super::{Checker, Registers, confirm};
+use crate::{Model, Settings, analyze};
 
 /// An operation of a prefix, with its interval.
 #[derive(Clone, Debug)]
@@ -262,8 +265,8 @@ struct Tally {
 }
 
 /// Checks a history online until a violation, and compares each prefix with the oracle.
-fn check(events: &[Event], remembered: usize, tally: &mut Tally) {
-    let mut checker = Registers::remembering(remembered);
+fn check(events: &[Event], tally: &mut Tally) {
+    let mut checker = Registers::default();
     for (place, event) in events.iter().enumerate() {
         let violation = checker.push(event).unwrap();
         if !checker.followed().left.is_empty() {
@@ -281,9 +284,7 @@ fn check(events: &[Event], remembered: usize, tally: &mut Tally) {
                 .join("\n")
         };
         assert_eq!(violation.is_none(), expected, "event {place} of\n{}\n{violation:?}", show());
-        if let Some(violation) = violation {
-            let by_then = violation.time.is_some_and(|time| time <= event.time);
-            assert!(by_then, "{violation:?}");
+        if violation.is_some() {
             tally.invalid += 1;
             return;
         }
@@ -303,10 +304,61 @@ fn violation_is_reported_at_the_first_prefix_without_a_linearization() {
         let mut random = Random(seed << 20);
         let shape = Shape::generate(&mut random);
         let events = history(&mut random, &shape);
-        // The checker forgets as early as possible, a little later, or never.
-        check(&events, [0, 1, 1_000][seed as usize % 3], &mut tally);
+        check(&events, &mut tally);
     }
     let Tally { valid, invalid, left } = tally;
     println!("{valid} valid, {invalid} invalid, {left} left");
     assert!(valid > cases / 10 && invalid > cases / 10 && left < cases / 3, "{tally:?}");
+}
+
+/// Returns the reports of following a history to its first violation, and of checking it.
+fn followed_and_checked(events: &[Event]) -> Option<[CheckReport; 2]> {
+    let settings = Settings { model: Some(Model::CasRegister), ..Settings::default() };
+    let mut checker = Checker::new(&[Model::CasRegister], &settings);
+    let online = events.iter().find_map(|event| checker.push(event).unwrap())?;
+
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    let lines = events.iter().map(|event| serde_json::to_string(event).unwrap() + "\n");
+    file.write_all(String::from_iter(lines).as_bytes()).unwrap();
+    let checked = analyze(file.path(), &settings).ok().map(|it| it.checks()[0].clone());
+    match (confirm(online, file.path(), &settings), checked) {
+        (Some(followed), Some(checked)) => Some([followed, checked]),
+        (None, None) => None,
+        other => panic!("only one of them has a verdict: {other:?}"),
+    }
+}
+
+#[test]
+fn followed_violation_has_the_name_that_the_offline_checker_gives_it() {
+    let mut kinds = BTreeSet::new();
+    for seed in 0..cases(3_000) {
+        let mut random = Random(seed << 20);
+        let shape = Shape::generate(&mut random);
+        let events = history(&mut random, &shape);
+        let Some([followed, checked]) = followed_and_checked(&events) else { continue };
+        assert_eq!(followed.violations, checked.violations, "seed {seed}");
+        let summary = &followed.violations[0].summary;
+        kinds.insert(summary[..summary.find(" at ").unwrap()].replace("the register: ", ""));
+    }
+    let all = [
+        "aborted read",
+        "impossible result",
+        "read from the future",
+        "stale read",
+        "value never written",
+    ];
+    assert_eq!(Vec::from_iter(kinds), all);
+}
+
+#[test]
+fn read_of_a_forgotten_value_is_a_stale_read() {
+    let mut events = Vec::new();
+    let writes = (0..4_000).map(|value| ("write", json!(value), json!(value)));
+    for (f, argument, result) in writes.chain([("read", Value::Null, json!(3))]) {
+        events.push(event(&events, 0, EventType::Invoke, f, argument));
+        events.push(event(&events, 0, EventType::Ok, f, result));
+    }
+    let [followed, checked] = followed_and_checked(&events).unwrap();
+    assert_eq!(followed.violations, checked.violations);
+    assert!(followed.violations[0].summary.contains("stale read"), "{followed:?}");
 }

@@ -76,6 +76,11 @@ impl Prefix {
         }
     }
 
+    /// Checks the history so far at once. Returns the first check that found a violation.
+    pub(super) fn violation(&self) -> Option<CheckReport> {
+        find_violation(&self.growing, &self.models, &self.settings).ok()?
+    }
+
     /// Returns the reason why the history is no longer checked.
     pub(super) fn left(&self) -> Option<&str> {
         self.left.as_deref()

@@ -7,7 +7,7 @@
 //!
 //! Within a block, a read must not have begun after a later value of the chain was observed.
 //! Completions come in order, so the first of these is the one that extended the chain beyond the
-//! value ([`Replacement`]).
+//! value.
 
 use std::collections::HashMap;
 
@@ -15,9 +15,9 @@ use checker_base::history::Outcome;
 use rustc_hash::FxBuildHasher;
 
 use super::blocks::{Blocks, INITIAL, Number};
-use super::explain::{Contradiction, Operation, Step};
 use super::interner::Symbol;
 use super::open_operations::{OpenOperations, Ticket};
+use super::operation::{Contradiction, Operation, Step};
 
 /// A register and its operations so far.
 #[derive(Debug)]
@@ -25,12 +25,8 @@ pub(super) struct Register {
     values: HashMap<Symbol, Value, FxBuildHasher>,
     blocks: Blocks,
     open: OpenOperations,
-    /// How many values and blocks are kept for explanations.
-    remembered: usize,
     /// Unneeded values are removed when there are this many.
     sweep_at: usize,
-    /// Whether any value has been removed.
-    has_forgotten: bool,
 }
 
 /// A value was written again while it may still be read. The register can no longer be checked,
@@ -52,37 +48,18 @@ enum State {
     /// The register certainly had this value.
     Placed {
         block: Number,
-        /// The operation whose completion proved it; none for the initial value.
-        proof: Option<Operation>,
-        replaced: Option<Replacement>,
+        /// The event that proved that a cas replaced it.
+        replaced: Option<u64>,
     },
-    /// The write failed. The value is kept for explanations.
-    Failed,
-}
-
-/// A cas that certainly took effect and replaced a value.
-#[derive(Clone, Copy, Debug)]
-struct Replacement {
-    /// The event that proved it.
-    at: u64,
-    /// The new value.
-    by: Symbol,
 }
 
 impl Register {
     /// Creates a register with its initial value.
-    pub(super) fn new(remembered: usize) -> Self {
-        let initial = State::Placed { block: INITIAL, proof: None, replaced: None };
+    pub(super) fn new() -> Self {
+        let initial = State::Placed { block: INITIAL, replaced: None };
         let mut values = HashMap::default();
         values.insert(Symbol::NIL, Value { writer: None, state: initial });
-        Self {
-            values,
-            blocks: Blocks::new(remembered),
-            open: OpenOperations::default(),
-            remembered,
-            sweep_at: 2 * remembered,
-            has_forgotten: false,
-        }
+        Self { values, blocks: Blocks::new(), open: OpenOperations::default(), sweep_at: 0 }
     }
 
     /// Processes the invocation of an operation.
@@ -90,7 +67,8 @@ impl Register {
         let ticket = self.open.begin(operation.invoked);
         if let Some(name) = operation.written() {
             let first_open = self.open.first();
-            if self.values.get(&name).is_some_and(|value| !self.is_over(value, first_open)) {
+            if self.values.get(&name).is_some_and(|value| !value.is_over(&self.blocks, first_open))
+            {
                 return Err(RepeatedValue);
             }
             let value = Value { writer: Some(*operation), state: State::Pending };
@@ -103,10 +81,11 @@ impl Register {
     pub(super) fn end(
         &mut self,
         operation: &Operation,
+        outcome: Outcome,
         ticket: Ticket,
         now: u64,
-    ) -> Result<(), Box<Contradiction>> {
-        match operation.outcome {
+    ) -> Result<(), Contradiction> {
+        match outcome {
             Outcome::Ok => self.succeed(operation, now)?,
             Outcome::Fail => self.fail(operation)?,
             Outcome::Info | Outcome::Open => {}
@@ -129,8 +108,7 @@ impl Register {
     pub(super) fn names(&self) -> impl Iterator<Item = Symbol> {
         let writers = self.values.values().filter_map(|value| value.writer.as_ref());
         let of_writers = writers.flat_map(Operation::names);
-        let of_blocks = self.blocks.operations().flat_map(Operation::names);
-        self.values.keys().copied().chain(of_writers).chain(of_blocks)
+        self.values.keys().copied().chain(of_writers)
     }
 
     /// Returns how many values and blocks are in memory.
@@ -139,42 +117,33 @@ impl Register {
         self.values.len() + self.blocks.held()
     }
 
-    fn succeed(&mut self, operation: &Operation, now: u64) -> Result<(), Box<Contradiction>> {
+    fn succeed(&mut self, operation: &Operation, now: u64) -> Result<(), Contradiction> {
         if let Some(name) = operation.observed() {
             return self.observe(operation, name, now);
         }
         let Some(name) = operation.written() else { return Ok(()) };
-        if let Some(value) = self.own(operation, name) {
-            value.writer = Some(*operation);
-            if matches!(value.state, State::Pending) {
-                self.place(operation, name, now)?;
-            }
+        match self.own_state(operation, name) {
+            Some(State::Pending) => self.place(name, now),
+            // The value was observed, and may have been replaced since.
+            Some(State::Placed { .. }) | None => Ok(()),
         }
-        // Otherwise the value was observed, and has been replaced since.
-        Ok(())
     }
 
     /// Fails if an operation has observed the value of a failed write.
-    fn fail(&mut self, operation: &Operation) -> Result<(), Box<Contradiction>> {
+    fn fail(&mut self, operation: &Operation) -> Result<(), Contradiction> {
         let Some(name) = operation.written() else { return Ok(()) };
-        let proof = match self.own(operation, name) {
-            Some(value) => {
-                value.writer = Some(*operation);
-                match std::mem::replace(&mut value.state, State::Failed) {
-                    State::Placed { proof, .. } => proof,
-                    State::Pending | State::Failed => return Ok(()),
-                }
-            }
-            None => None,
+        let Some(State::Pending) = self.own_state(operation, name) else {
+            return Err(Contradiction);
         };
-        Err(Contradiction::aborted(*operation, proof))
+        self.values.remove(&name);
+        Ok(())
     }
 
-    /// Returns the value that an operation wrote, if it is still in memory.
-    fn own(&mut self, operation: &Operation, name: Symbol) -> Option<&mut Value> {
-        let value = self.values.get_mut(&name)?;
+    /// Returns the state of the value that an operation wrote, if it is still in memory.
+    fn own_state(&self, operation: &Operation, name: Symbol) -> Option<State> {
+        let value = self.values.get(&name)?;
         let is_own = value.writer.is_some_and(|writer| writer.invoked == operation.invoked);
-        is_own.then_some(value)
+        is_own.then_some(value.state)
     }
 
     /// Processes an operation that observed a value without changing it.
@@ -183,158 +152,82 @@ impl Register {
         operation: &Operation,
         name: Symbol,
         now: u64,
-    ) -> Result<(), Box<Contradiction>> {
+    ) -> Result<(), Contradiction> {
         if self.values.get(&name).is_some_and(|value| matches!(value.state, State::Pending)) {
-            self.place(operation, name, now)?;
+            self.place(name, now)?;
         }
-        let block = self.joinable(operation, name, operation.invoked)?;
-        let joined = self.blocks.join(block, operation.invoked, operation);
-        joined.map_err(|other| self.contradiction(operation, name, &[block, other]))
+        let block = self.joinable(name, operation.invoked)?;
+        self.blocks.join(block, operation.invoked)
     }
 
     /// Returns the block of an observed value. Fails if an operation with this invocation can no
     /// longer join it.
-    fn joinable(
-        &self,
-        culprit: &Operation,
-        name: Symbol,
-        invoked: u64,
-    ) -> Result<Number, Box<Contradiction>> {
-        let state = self.values.get(&name).map(|value| value.state);
-        let Some(State::Placed { block, replaced, .. }) = state else {
-            return Err(self.contradiction(culprit, name, &[]));
-        };
-        if let Some(other) = self.blocks.closed_by(block) {
-            return Err(self.contradiction(culprit, name, &[block, other]));
-        }
-        match replaced {
-            Some(replaced) if replaced.at < invoked => {
-                Err(self.contradiction(culprit, name, &[block]))
+    fn joinable(&self, name: Symbol, invoked: u64) -> Result<Number, Contradiction> {
+        match self.values.get(&name) {
+            Some(value @ Value { state: State::Placed { block, .. }, .. })
+                if !value.is_over(&self.blocks, invoked) =>
+            {
+                Ok(*block)
             }
-            _ => Ok(block),
+            _ => Err(Contradiction),
         }
     }
 
     /// Places a pending value in a block, because a completion proves that the register had it. The
     /// same follows for each value that a cas replaced to write it.
-    fn place(
-        &mut self,
-        proof: &Operation,
-        name: Symbol,
-        now: u64,
-    ) -> Result<(), Box<Contradiction>> {
+    fn place(&mut self, name: Symbol, now: u64) -> Result<(), Contradiction> {
         // Walk back through pending cas operations, to a plain write or a value that is placed.
         let mut chain: Vec<(Symbol, Operation)> = Vec::new();
         let mut found = name;
         let block = loop {
+            if chain.len() > self.values.len() {
+                return Err(Contradiction); // The cas form a cycle without a first write.
+            }
             let value = self.values.get(&found);
             let pending = value.filter(|value| matches!(value.state, State::Pending));
             match pending.and_then(|value| value.writer) {
-                Some(Operation { step: Step::Cas(old, _), .. })
-                    if chain.len() > self.values.len() =>
-                {
-                    // The cas form a cycle without a first write.
-                    return Err(self.contradiction(proof, old, &[]));
-                }
                 Some(cas @ Operation { step: Step::Cas(old, _), .. }) => {
                     chain.push((found, cas));
                     found = old;
                 }
-                Some(write) => {
-                    let block = self.blocks.add(now, write.invoked, *proof);
-                    self.mark_placed(found, block, proof);
-                    break block;
-                }
-                None => break self.end_of_chain(proof, found)?,
+                Some(write) => break self.blocks.add(now, write.invoked),
+                // No other cas may have replaced it. Any that did has completed by now.
+                None => break self.joinable(found, u64::MAX)?,
             }
         };
 
         // Then add each cas of the chain to that block, the oldest first.
         while let Some((new, cas)) = chain.pop() {
-            self.mark_replaced(found, Replacement { at: now, by: new });
-            self.mark_placed(new, block, proof);
-            let joined = self.blocks.join(block, cas.invoked, &cas);
-            joined.map_err(|other| self.contradiction(proof, found, &[block, other]))?;
+            self.set_state(found, State::Placed { block, replaced: Some(now) });
+            self.blocks.join(block, cas.invoked)?;
             found = new;
         }
+        self.set_state(name, State::Placed { block, replaced: None });
         Ok(())
     }
 
-    /// Returns the block of a value that a cas replaced. No other cas may have replaced it.
-    fn end_of_chain(
-        &self,
-        culprit: &Operation,
-        name: Symbol,
-    ) -> Result<Number, Box<Contradiction>> {
-        // Any other cas that replaced it has completed by now.
-        self.joinable(culprit, name, u64::MAX)
-    }
-
-    fn mark_placed(&mut self, name: Symbol, block: Number, proof: &Operation) {
+    fn set_state(&mut self, name: Symbol, state: State) {
         if let Some(value) = self.values.get_mut(&name) {
-            value.state = State::Placed { block, proof: Some(*proof), replaced: None };
+            value.state = state;
         }
     }
 
-    fn mark_replaced(&mut self, name: Symbol, by: Replacement) {
-        let value = self.values.get_mut(&name);
-        if let Some(State::Placed { replaced, .. }) = value.map(|value| &mut value.state) {
-            *replaced = Some(by);
-        }
-    }
-
-    /// Whether no open or future operation can observe a value.
-    fn is_over(&self, value: &Value, first_open: u64) -> bool {
-        match value.state {
-            State::Pending => false,
-            State::Failed => true,
-            State::Placed { block, replaced, .. } => {
-                replaced.is_some_and(|replaced| replaced.at < first_open)
-                    || self.blocks.closed_by(block).is_some()
-            }
-        }
-    }
-
-    /// Removes values that can no longer be observed, except for the latest.
+    /// Removes the values that can no longer be observed.
     fn sweep(&mut self) {
         let first_open = self.open.first();
-        let mut values = std::mem::take(&mut self.values);
-        values.retain(|_, value| match value.state {
-            State::Placed { block, .. } if !self.blocks.is_forgotten(block) => {
-                let chained =
-                    value.writer.is_some_and(|writer| matches!(writer.step, Step::Cas(..)));
-                !chained || !self.is_over(value, first_open)
-            }
-            _ => !self.is_over(value, first_open),
-        });
-        self.values = values;
-        self.has_forgotten = true;
-        self.sweep_at = 2 * self.values.len() + self.remembered;
+        self.values.retain(|_, value| !value.is_over(&self.blocks, first_open));
+        self.sweep_at = 2 * self.values.len();
     }
+}
 
-    /// Collects the operations that concern a value and these blocks, as the proof of a
-    /// contradiction.
-    fn contradiction(
-        &self,
-        culprit: &Operation,
-        name: Symbol,
-        blocks: &[Number],
-    ) -> Box<Contradiction> {
-        let mut operations = Vec::new();
-        let mut names = vec![name];
-        for proof in blocks.iter().map(|block| self.blocks.proof(*block)) {
-            operations.extend(proof.first.into_iter().chain(proof.last));
-        }
-        names.extend(operations.iter().chain([culprit]).flat_map(Operation::names));
-        for value in names.iter().filter_map(|name| self.values.get(name)) {
-            operations.extend(value.writer);
-            if let State::Placed { proof, replaced, .. } = value.state {
-                operations.extend(proof);
-                let next = replaced.and_then(|replaced| self.values.get(&replaced.by));
-                operations.extend(next.and_then(|next| next.writer));
+impl Value {
+    /// Whether no operation can observe it that is invoked at this event or later.
+    fn is_over(&self, blocks: &Blocks, invoked: u64) -> bool {
+        match self.state {
+            State::Pending => false,
+            State::Placed { block, replaced } => {
+                replaced.is_some_and(|replaced| replaced < invoked) || blocks.is_closed(block)
             }
         }
-        let is_known = self.values.contains_key(&name) || !self.has_forgotten;
-        Contradiction::new(*culprit, operations, is_known)
     }
 }

@@ -5,22 +5,19 @@ use std::collections::{HashMap, HashSet};
 use checker_base::history::{
     Event, EventType, Malformed, Outcome, Process, is_retired, strip_unframed,
 };
-use checker_base::report::Violation;
-use checker_base::text::name;
+use checker_base::report::{Fingerprint, Violation};
+use checker_base::text::{name, seconds};
 use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
-use super::explain::{Operation, Step};
 use super::followed::Followed;
 use super::interner::{Interner, Symbol};
 use super::open_operations::Ticket;
+use super::operation::{Operation, Step};
 use super::register::Register;
 
-/// How many values and blocks of each key are kept for explanations.
-const REMEMBERED: usize = 256;
-
 /// Checks registers event by event (see the [module](super)).
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Registers {
     /// The index in `objects` of each key.
     keys: HashMap<Value, usize, FxBuildHasher>,
@@ -30,12 +27,22 @@ pub struct Registers {
     /// Processes with an *info* operation, which must not be used again.
     retired: HashSet<u64, FxBuildHasher>,
     names: Interner,
-    nodes: Vec<String>,
     events: u64,
     time: u64,
-    remembered: usize,
     /// The reason why no register is checked any more.
     foreign_operation: Option<String>,
+}
+
+/// A completion that no order of the operations on its register explains. Naming the violation
+/// takes operations that have been forgotten, so that is left to the offline checker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Detection {
+    /// `null` in a history without keys.
+    pub key: Value,
+    /// The process that got the response.
+    pub process: u64,
+    /// The time of the completion, in nanoseconds.
+    pub time: u64,
 }
 
 #[derive(Debug)]
@@ -62,38 +69,25 @@ struct OpenOperation {
     ticket: Option<Ticket>,
 }
 
-impl Default for Registers {
-    fn default() -> Self {
-        Self::remembering(REMEMBERED)
+impl Detection {
+    /// Returns a violation without a proof, in case that the offline checker gives none.
+    pub(super) fn unexplained(&self) -> Violation {
+        let Self { key, process, time } = self;
+        let object = text(key);
+        let fingerprint = Fingerprint::of_object("impossible result", !key.is_null(), &object);
+        let at = seconds(*time);
+        let summary =
+            format!("{object}: no order explains the response to process {process} at {at}");
+        let advice = "The check of the whole history names the violation.";
+        Violation::new(fingerprint, summary, vec![advice.into()]).at(*time).on_key(key_text(key))
     }
 }
 
 impl Registers {
-    /// Creates a checker for a history that begins with the next event.
-    pub fn new() -> Self {
-        Self::default()
-    }
-
-    /// Creates a checker that keeps this many values and blocks of each key for explanations.
-    pub(super) fn remembering(remembered: usize) -> Self {
-        Self {
-            keys: HashMap::default(),
-            objects: Vec::new(),
-            begun: HashMap::default(),
-            retired: HashSet::default(),
-            names: Interner::default(),
-            nodes: Vec::new(),
-            events: 0,
-            time: 0,
-            remembered,
-            foreign_operation: None,
-        }
-    }
-
-    /// Processes the next event. Returns a violation if the events so far are not linearizable and
-    /// those before were. Each key is reported at most once. Fails if the event cannot follow the
+    /// Processes the next event. Detects that the events so far are not linearizable, if those
+    /// before were. Each key is reported at most once. Fails if the event cannot follow the
     /// previous ones.
-    pub fn push(&mut self, event: &Event) -> Result<Option<Violation>, Malformed> {
+    pub fn push(&mut self, event: &Event) -> Result<Option<Detection>, Malformed> {
         self.events += 1;
         let line = self.events as usize;
         self.take(event).map_err(|reason| Malformed { line, reason })
@@ -118,8 +112,7 @@ impl Registers {
         self.objects.iter().any(|object| matches!(object.state, State::Left(_)))
     }
 
-    /// Returns how many writes and blocks operations can still join, over all keys. Operations that
-    /// are only kept for explanations do not count.
+    /// Returns how many writes and blocks operations can still join, over all keys.
     pub fn live(&self) -> usize {
         let followed = self.objects.iter().filter_map(|object| match &object.state {
             State::Followed(register) => Some(register.live()),
@@ -128,7 +121,7 @@ impl Registers {
         followed.sum()
     }
 
-    fn take(&mut self, event: &Event) -> Result<Option<Violation>, String> {
+    fn take(&mut self, event: &Event) -> Result<Option<Detection>, String> {
         if event.time < self.time {
             return Err(format!("time runs backwards, from {} to {}", self.time, event.time));
         }
@@ -151,16 +144,8 @@ impl Registers {
         }
         let object = self.object(event.key.as_ref().unwrap_or(&Value::Null));
         let step = self.step(event);
-        let operation = Operation {
-            process,
-            node: event.node.as_deref().map(|node| self.node(node)),
-            step: step.unwrap_or(Step::Read(Symbol::NIL)),
-            outcome: Outcome::Open,
-            invoked: self.events,
-            invoked_time: event.time,
-            completed: 0,
-            completed_time: 0,
-        };
+        let operation =
+            Operation { step: step.unwrap_or(Step::Read(Symbol::NIL)), invoked: self.events };
         if step.is_none() {
             self.leave_all(&event.f);
         }
@@ -178,7 +163,7 @@ impl Registers {
         Ok(())
     }
 
-    fn end(&mut self, process: u64, event: &Event) -> Result<Option<Violation>, String> {
+    fn end(&mut self, process: u64, event: &Event) -> Result<Option<Detection>, String> {
         let begun = self.begun.remove(&process);
         let OpenOperation { object, mut operation, ticket } = begun.ok_or_else(|| {
             format!("process {process} completes an operation that it never began")
@@ -197,7 +182,7 @@ impl Registers {
         }
 
         let is_unframed = event.error.as_deref().and_then(strip_unframed).is_some();
-        operation.outcome = if is_unframed {
+        let outcome = if is_unframed {
             // The response may be truncated, so no violation may rest on it.
             Outcome::Info
         } else {
@@ -207,9 +192,7 @@ impl Registers {
                 EventType::Info | EventType::Invoke => Outcome::Info,
             }
         };
-        operation.completed = self.events;
-        operation.completed_time = event.time;
-        if operation.outcome == Outcome::Ok {
+        if outcome == Outcome::Ok {
             let matches_invocation = record_result(&mut operation, event, &mut self.names);
             if !matches_invocation {
                 let f = &event.f;
@@ -219,26 +202,18 @@ impl Registers {
             }
         }
 
-        let violation = self.evaluate(object, &operation, ticket);
+        let mut detection = None;
+        let Object { key, state } = &mut self.objects[object];
+        if let State::Followed(register) = state
+            && register.end(&operation, outcome, ticket, self.events).is_err()
+        {
+            *state = State::Detected;
+            detection = Some(Detection { key: key.clone(), process, time: event.time });
+        }
         if self.names.is_sweep_due() {
             self.sweep_names();
         }
-        Ok(violation)
-    }
-
-    /// Processes the completion of an operation, if its register is still checked.
-    fn evaluate(
-        &mut self,
-        object: usize,
-        operation: &Operation,
-        ticket: Ticket,
-    ) -> Option<Violation> {
-        let Object { key, state } = &mut self.objects[object];
-        let State::Followed(register) = state else { return None };
-        let impossible = register.end(operation, ticket, self.events).err()?;
-        let violation = impossible.explain(key, &self.names, &self.nodes);
-        *state = State::Detected;
-        Some(violation)
+        Ok(detection)
     }
 
     /// Reads the operation of an invocation. Returns nothing if registers do not have it.
@@ -261,7 +236,7 @@ impl Registers {
         }
         let state = match &self.foreign_operation {
             Some(reason) => State::Left(reason.clone()),
-            None => State::Followed(Box::new(Register::new(self.remembered))),
+            None => State::Followed(Box::new(Register::new())),
         };
         self.objects.push(Object { key: key.clone(), state });
         self.keys.insert(key.clone(), self.objects.len() - 1);
@@ -282,15 +257,6 @@ impl Registers {
         if let State::Followed(_) = state {
             *state = State::Left(reason);
         }
-    }
-
-    /// Returns the number of a node, and adds the node if it is new.
-    fn node(&mut self, name: &str) -> u32 {
-        if let Some(known) = self.nodes.iter().position(|node| node == name) {
-            return known as u32;
-        }
-        self.nodes.push(name.into());
-        (self.nodes.len() - 1) as u32
     }
 
     fn sweep_names(&mut self) {
@@ -326,10 +292,14 @@ fn another(process: u64) -> String {
 
 /// Names a key.
 fn text(key: &Value) -> String {
+    key_text(key).map_or_else(|| "the register".into(), |key| format!("key {}", name(&key)))
+}
+
+fn key_text(key: &Value) -> Option<String> {
     match key {
-        Value::Null => "the register".into(),
-        Value::String(text) => format!("key {}", name(text)),
-        other => format!("key {}", name(&other.to_string())),
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()),
+        other => Some(other.to_string()),
     }
 }
 
@@ -340,7 +310,7 @@ mod tests {
     use super::*;
 
     /// Checks lines of `process type f value`.
-    fn follow(checker: &mut Registers, lines: &str) -> Vec<Violation> {
+    fn follow(checker: &mut Registers, lines: &str) -> Vec<Detection> {
         let lines = lines.lines().map(str::trim).filter(|line| !line.is_empty());
         lines.filter_map(|line| checker.push(&event(checker, line)).unwrap()).collect()
     }
@@ -365,7 +335,7 @@ mod tests {
 
     #[test]
     fn memory_is_bounded_by_open_operations() {
-        let mut checker = Registers::remembering(0);
+        let mut checker = Registers::default();
         for number in 0..3_000_u64 {
             // Writes and cas alternate, with an unobserved info write from time to time.
             let a = 3 * number + 1;
@@ -384,7 +354,7 @@ mod tests {
 
     #[test]
     fn value_may_repeat_when_it_can_no_longer_be_read() {
-        let mut checker = Registers::new();
+        let mut checker = Registers::default();
         let again = "0 invoke write 1\n0 fail write 1\n0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2
             0 invoke write 1\n0 ok write 1\n0 invoke read\n0 ok read 1";
         assert_eq!(follow(&mut checker, again), []);
@@ -401,13 +371,13 @@ mod tests {
             ("0 invoke read\n0 ok write 3", "a different operation"),
             ("0 invoke write 1\n0 info write 1\n0 invoke read", "used again"),
         ] {
-            let mut checker = Registers::new();
+            let mut checker = Registers::default();
             let (before, last) = lines.rsplit_once('\n').unwrap_or(("", lines));
             assert_eq!(follow(&mut checker, before), []);
             let malformed = checker.push(&event(&checker, last)).unwrap_err();
             assert!(malformed.reason.contains(reason), "{malformed:?}");
         }
-        let mut checker = Registers::new();
+        let mut checker = Registers::default();
         follow(&mut checker, "0 invoke read\n0 ok read");
         let early = Event { time: 0, ..event(&checker, "0 invoke read") };
         let malformed = checker.push(&early).unwrap_err();
@@ -416,14 +386,14 @@ mod tests {
 
     #[test]
     fn other_objects_are_left_to_the_offline_check() {
-        let mut checker = Registers::new();
+        let mut checker = Registers::default();
         let violations = follow(
             &mut checker,
             "0 invoke read\n1 invoke add 1\n0 ok read 7\n2 invoke read\n2 ok read 8",
         );
         assert_eq!(violations, []);
         assert_eq!(left(&checker), "key k: registers have no operation `add`");
-        let mut checker = Registers::new();
+        let mut checker = Registers::default();
         follow(&mut checker, "0 invoke write 1\n0 ok write 2\n0 invoke read\n0 ok read 3");
         assert_eq!(
             left(&checker),

@@ -2,9 +2,8 @@
 //! the same words.
 
 use checker::history::{Event, History};
-use checker::linearizability::{self, Limits};
 use checker::models::Model;
-use checker::online::Registers;
+use checker::online::{Checker, Registers};
 use checker::report::Violation;
 use checker::verdict::Verdict;
 use serde_json::json;
@@ -28,9 +27,9 @@ fn events(lines: &str) -> Vec<Event> {
 
 /// Returns the first violation and the index of its event.
 fn follow(events: &[Event]) -> Option<(usize, Violation)> {
-    let mut checker = Registers::new();
+    let mut checker = Checker::new(&[Model::CasRegister], &Default::default());
     let found = events.iter().enumerate().find_map(|(place, event)| {
-        let violation = checker.push(event).unwrap()?;
+        let violation = checker.push(event).unwrap()?.violations.remove(0);
         Some((place, violation))
     });
     assert_eq!(checker.followed().left, []);
@@ -39,8 +38,7 @@ fn follow(events: &[Event]) -> Option<(usize, Violation)> {
 
 fn whole(events: &[Event]) -> Option<Violation> {
     let history = History::pair(events.to_vec()).unwrap();
-    let limits = Limits::default();
-    let report = linearizability::check(&history, Model::CasRegister, &limits);
+    let report = checker::check(&history, Model::CasRegister);
     assert_eq!(report.verdict == Verdict::Invalid, !report.violations.is_empty());
     report.violations.into_iter().next()
 }
@@ -52,14 +50,7 @@ fn check(lines: &str, summary: &str) {
     assert_eq!(place, events.len() - 1, "{online:?}");
     assert_eq!(whole(&events[..place]), None);
     assert_eq!(online.summary, summary);
-    let offline = whole(&events).expect("a violation");
-    assert_eq!(
-        (&online.summary, &online.time, &online.key),
-        (&offline.summary, &offline.time, &offline.key)
-    );
-    for (printed, known) in online.explanation.iter().zip(&offline.explanation) {
-        assert_eq!(printed, known);
-    }
+    assert_eq!(Some(online), whole(&events));
 }
 
 #[test]
@@ -119,29 +110,13 @@ fn both_checks_explain_replacement_by_cas_alike() {
 }
 
 #[test]
-fn forgotten_value_is_not_called_never_written() {
-    let mut lines = String::new();
-    for value in 0..3_000 {
-        lines += &format!("0 invoke write {value}\n0 ok write {value}\n");
-    }
-    assert_eq!(follow(&events(&lines)), None);
-    lines += "1 invoke read\n1 ok read 3";
-    let events = events(&lines);
-    let (place, violation) = follow(&events).unwrap();
-    assert_eq!(place, events.len() - 1);
-    assert!(violation.summary.contains("impossible result"), "{violation:?}");
-    assert!(violation.explanation[1].contains("no longer remembered"), "{violation:?}");
-    assert_eq!(violation.operations[0].operation, "read -> 3");
-}
-
-#[test]
 fn each_key_is_reported_once() {
     let of_key = |key: &str, lines: &str| {
         let mut events = events(lines);
         events.iter_mut().for_each(|event| event.key = Some(key.into()));
         events
     };
-    let mut checker = Registers::new();
+    let mut checker = Registers::default();
     let mut all = of_key("a", "0 invoke write 1\n0 ok write 1");
     all.extend(of_key("b", "1 invoke read\n1 ok read 1\n1 invoke read\n1 ok read 2"));
     all.extend(of_key("a", "2 invoke read\n2 ok read 1"));
@@ -150,7 +125,7 @@ fn each_key_is_reported_once() {
     }
     let violations: Vec<_> =
         all.iter().filter_map(|event| checker.push(event).unwrap()).map(|v| v.key).collect();
-    assert_eq!(violations, [Some("b".to_string())]);
+    assert_eq!(violations, ["b"]);
 }
 
 #[test]

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use checker::analysis::{self, Judgement, Settings};
+use checker::analysis::{Judgement, Settings};
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
-use checker::online::Checker;
+use checker::online::{self, Checker};
 use checker::report::CheckReport;
 use checker::timeline::plan::{RunPlan, read_run_json};
-use checker::verdict::{OutcomeCounts, Verdict};
+use checker::verdict::OutcomeCounts;
 use faultline_base::console::err;
 use faultline_spec::objects;
 use indicatif::{ProgressBar, ProgressDrawTarget};
@@ -44,17 +44,8 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
     runtime.block_on(async {
         let mut follower = Follower::open(path, options)?;
         loop {
-            match follower.catch_up()? {
-                Some(FollowOutcome::Violation(_)) if is_refuted(path, options) => {
-                    follower.print(
-                        "this history cannot be interpreted event by event; it will be checked \
-                         when it ends",
-                    );
-                    follower.is_checking = false;
-                    continue;
-                }
-                Some(ending) => return Ok(ending),
-                None => {}
+            if let Some(ending) = follower.catch_up()? {
+                return Ok(ending);
             }
             follower.progress();
             tokio::select! {
@@ -68,25 +59,12 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
     })
 }
 
-/// Whether the check of a whole history file contradicts a violation that its events showed. Only
-/// that check reads other fields, such as `owner`, and guesses the model from all the evidence.
-fn is_refuted(path: &Path, settings: &Settings) -> bool {
-    if path.is_dir() {
-        return false;
-    }
-
-    let mut settings = settings.clone();
-    settings.measure_power = false;
-    settings.certify = false;
-    match analysis::analyze(path, &settings) {
-        Ok(analysis) => analysis.judgement.checks[0].verdict == Verdict::Valid,
-        Err(error) => matches!(error, analysis::Error::Operation { .. }),
-    }
-}
-
 struct Follower {
     /// Whether events are checked as they come.
     is_checking: bool,
+    /// The history file or the run directory.
+    path: PathBuf,
+    settings: Settings,
     lines: Lines,
     checker: Checker,
     /// The keys for which the user was notified that they are not followed.
@@ -102,18 +80,21 @@ struct Follower {
 
 impl Follower {
     fn open(path: &Path, options: &Settings) -> anyhow::Result<Self> {
-        let (checker, history) = if path.is_dir() {
+        let (checker, settings, history) = if path.is_dir() {
             let plan: RunPlan = read_run_json(path).map_err(|reason| {
                 anyhow::anyhow!("{}: {reason}", path.join("run.json").display())
             })?;
-            let options = objects::with_object(path, options)?;
-            let checker = Checker::of_run(&plan, &path.join("trace"), &options);
-            (checker.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
+            let settings = objects::with_object(path, options)?;
+            let checker = Checker::of_run(&plan, &path.join("trace"), &settings);
+            (checker.map_err(anyhow::Error::msg)?, settings, path.join("history.jsonl"))
         } else {
-            (Checker::new(options.model.as_slice(), options), path.to_path_buf())
+            let checker = Checker::new(options.model.as_slice(), options);
+            (checker, options.clone(), path.to_path_buf())
         };
         Ok(Self {
             is_checking: true,
+            path: path.into(),
+            settings,
             lines: Lines::open(history, options.input_limits.line_bytes)?,
             checker,
             reported: BTreeSet::new(),
@@ -131,8 +112,10 @@ impl Follower {
             self.time = event.time;
             self.count(&event);
             let taken = if self.is_checking { self.checker.push(&event) } else { Ok(None) };
-            if let Some(report) = taken.map_err(|wrong| self.lines.error(&wrong.reason))? {
-                return Ok(Some(self.violation_outcome(report)));
+            if let Some(report) = taken.map_err(|wrong| self.lines.error(&wrong.reason))?
+                && let Some(outcome) = self.violation_outcome(report)
+            {
+                return Ok(Some(outcome));
             }
             if is_end {
                 self.bar.finish_and_clear();
@@ -140,7 +123,7 @@ impl Follower {
             }
         }
         let report = if self.is_checking { self.checker.look()? } else { None };
-        Ok(report.map(|report| self.violation_outcome(report)))
+        Ok(report.and_then(|report| self.violation_outcome(report)))
     }
 
     fn count(&mut self, event: &Event) {
@@ -186,14 +169,23 @@ impl Follower {
         self.bar.suspend(|| err!("faultline: {line}"));
     }
 
-    /// Builds the verdict of a history that was followed up to its first violation.
-    fn violation_outcome(&self, mut check: CheckReport) -> FollowOutcome {
+    /// Builds the verdict of a history that was followed up to its first violation. If the check of
+    /// the whole history refutes that, no more events are checked.
+    fn violation_outcome(&mut self, report: CheckReport) -> Option<FollowOutcome> {
+        let Some(mut check) = online::confirm(report, &self.path, &self.settings) else {
+            self.print(
+                "this history cannot be interpreted event by event; it will be checked when it \
+                 ends",
+            );
+            self.is_checking = false;
+            return None;
+        };
         self.bar.finish_and_clear();
         check.detail = format!("followed up to line {}: {}", self.lines.count, check.detail);
         let operations = self.counts.clone();
         let mut verdict = Judgement::of_checks(vec![check]);
         verdict.operations = operations;
-        FollowOutcome::Violation(Box::new(verdict))
+        Some(FollowOutcome::Violation(Box::new(verdict)))
     }
 }
 

@@ -173,10 +173,10 @@ pub(super) fn each_pass(
     history: &History,
     object: &Object<'_>,
     budget: &Budget,
-) -> [Option<bool>; 5] {
+) -> [Option<bool>; 6] {
     with_specification!(model, S => {
         super::passes::each_pass(&Calls::<S>::read(history, object).unwrap(), budget)
-    }, [None; 5])
+    }, [None; 6])
 }
 
 /// Whether any closed part around one or two witnesses is not linearizable. In a linearizable

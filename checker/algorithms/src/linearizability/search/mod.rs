@@ -31,6 +31,9 @@
 //!
 //! Info operations with repeated values can explain a result in many ways, and keeping them all
 //! fills the beam. So a long history first gets a *greedy* beam, which keeps only the cheapest way.
+//! Those that never took effect pile up, and each step tries all of them, which takes quadratic
+//! time. An operation usually takes effect soon or never, so the greedy beam first runs with only
+//! the most recent ones.
 
 mod calls;
 mod checker;

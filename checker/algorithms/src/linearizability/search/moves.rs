@@ -342,6 +342,11 @@ impl<'a, const W: usize> Moves<'a, W> {
         self.window.retire(event, frontier, &mut self.counts);
     }
 
+    /// Forgets the class of info operations that began first, if there are too many.
+    pub(super) fn forget_old_classes(&mut self, classes_max: usize, frontier: &mut [Reached<W>]) {
+        self.window.forget_old_classes(classes_max, frontier, &mut self.counts);
+    }
+
     /// Forgets all other states. These get new numbers.
     pub(super) fn keep_only(&mut self, states: &mut dyn Iterator<Item = &mut StateId>) {
         self.object.keep_only(states);

@@ -335,8 +335,9 @@ fn check(model: Model, seed: u64) -> bool {
     let object = Objects::of(&history);
     let object = object.get(0);
     let case = || format!("{model}, seed {seed}: {operations:#?}");
-    let [greedy, narrow, wide, over, exact] =
+    let [recent, greedy, narrow, wide, over, exact] =
         super::checker::each_pass(model, &history, &object, &budget);
+    assert!(recent.is_none_or(|sure| sure && expected), "a beam that forgets: {}", case());
     assert!(greedy.is_none_or(|sure| sure && expected), "a greedy beam: {}", case());
     assert!(narrow.is_none_or(|sure| sure == expected), "a narrow beam: {}", case());
     assert!(wide.is_none_or(|sure| sure == expected), "a beam that widens: {}", case());

@@ -1,4 +1,4 @@
-//! Runs the passes of the search, the cheapest first, until one decides: a greedy beam search, a
+//! Runs the passes of the search, the cheapest first, until one decides: greedy beam searches, a
 //! beam search, an over-approximation, and the exact search.
 
 use checker_base::models::specification::SequentialSpecification;
@@ -11,8 +11,12 @@ use super::sweep::{End, Pass, Problem, Search};
 
 /// The most info operations of one kind that can be counted.
 const CLASS_MAX: usize = u16::MAX as usize - 1;
-const GREEDY: Pass = Pass::Beam { narrow: 64, widest: 4_096, is_greedy: true };
-const BEAM: Pass = Pass::Beam { narrow: 64, widest: 4_096, is_greedy: false };
+/// How many classes of info operations the first passes remember.
+const RECENT_CLASSES: [usize; 2] = [16, 64];
+const GREEDY: Pass =
+    Pass::Beam { narrow: 64, widest: 4_096, is_greedy: true, classes_max: usize::MAX };
+const BEAM: Pass =
+    Pass::Beam { narrow: 64, widest: 4_096, is_greedy: false, classes_max: usize::MAX };
 /// With fewer operations the greedy pass saves nothing. Tests have only small histories.
 const GREEDY_CALLS_MIN: usize = if cfg!(test) { 1 } else { 256 };
 /// Where the greedy pass needs more steps, it has spent info operations that it needs later.
@@ -41,11 +45,19 @@ pub(super) fn search<S: SequentialSpecification>(
     for call in whole.calls.iter().filter(|call| !call.is_certain()) {
         info_by_kind[call.kind as usize] += 1;
     }
+    let classes = info_by_kind.iter().filter(|count| **count > 0).count();
     let largest_class = info_by_kind.into_iter().max().unwrap_or(0);
-    if largest_class > 0
-        && let Some(order) = greedy_search(whole, budget, with_order)?
-    {
-        return Ok(SearchResult::Linearizable(order));
+    let recent = RECENT_CLASSES.into_iter().filter(|recent| *recent < classes);
+    let recent = recent.map(|classes_max| Pass::Beam {
+        narrow: 64,
+        widest: 256,
+        is_greedy: true,
+        classes_max,
+    });
+    for pass in recent.chain((classes > 0).then_some(GREEDY)) {
+        if let Some(order) = greedy_search(whole, pass, budget, with_order)? {
+            return Ok(SearchResult::Linearizable(order));
+        }
     }
 
     match run(whole, BEAM, budget, with_order) {
@@ -74,6 +86,7 @@ pub(super) fn search<S: SequentialSpecification>(
 /// after a linear number of steps.
 fn greedy_search<S: SequentialSpecification>(
     whole: &Calls<S>,
+    pass: Pass,
     budget: &Budget,
     with_order: bool,
 ) -> Result<Option<Vec<u32>>, Exhausted> {
@@ -81,7 +94,7 @@ fn greedy_search<S: SequentialSpecification>(
         return Ok(None);
     }
     let budget = budget.with_steps(GREEDY_STEPS_PER_CALL * whole.calls.len() as u64);
-    match run(whole, GREEDY, &budget, with_order) {
+    match run(whole, pass, &budget, with_order) {
         Ok(Some(SearchResult::Linearizable(order))) => Ok(Some(order)),
         Ok(_) | Err(Exhausted::Steps) => Ok(None),
         Err(exhausted) => Err(exhausted),
@@ -121,10 +134,13 @@ pub(super) fn run<S: SequentialSpecification>(
 pub(super) fn each_pass<S: SequentialSpecification>(
     whole: &Calls<S>,
     budget: &Budget,
-) -> [Option<bool>; 5] {
+) -> [Option<bool>; 6] {
     // A beam of one shows in small histories what dropping configurations does.
-    let beam = |widest, is_greedy| Pass::Beam { narrow: 1, widest, is_greedy };
-    [beam(64, true), beam(1, false), beam(64, false), Pass::Over, Pass::Exact].map(|pass| {
+    let beam =
+        |widest, is_greedy, classes_max| Pass::Beam { narrow: 1, widest, is_greedy, classes_max };
+    let [greedy, narrow, wide] = [(64, true), (1, false), (64, false)]
+        .map(|(widest, is_greedy)| beam(widest, is_greedy, usize::MAX));
+    [beam(64, true, 1), greedy, narrow, wide, Pass::Over, Pass::Exact].map(|pass| {
         let found = run(whole, pass, budget, true).unwrap()?;
         Some(matches!(found, SearchResult::Linearizable(_)))
     })

@@ -42,6 +42,9 @@ pub(super) enum Pass {
         /// Whether it takes info operations only for the operation that completes, and keeps only
         /// one of the ways to spend them: the cheapest.
         is_greedy: bool,
+        /// How many classes of info operations it remembers: those that began last. Only a greedy
+        /// pass may forget any.
+        classes_max: usize,
     },
     /// Over-approximation: it lets info operations take effect any number of times, so only
     /// extinction proves anything.
@@ -53,6 +56,13 @@ pub(super) enum Pass {
 impl Pass {
     fn is_greedy(self) -> bool {
         matches!(self, Self::Beam { is_greedy: true, .. })
+    }
+
+    fn classes_max(self) -> usize {
+        match self {
+            Self::Beam { classes_max, .. } => classes_max,
+            Self::Over | Self::Exact => usize::MAX,
+        }
     }
 }
 
@@ -148,6 +158,7 @@ impl<'a, const W: usize> Search<'a, W> {
             self.next_event += 1;
             if !event.completes {
                 self.moves.begin(event.call, &mut self.frontier);
+                self.moves.forget_old_classes(self.problem.pass.classes_max(), &mut self.frontier);
                 continue;
             }
             self.complete(event)?;

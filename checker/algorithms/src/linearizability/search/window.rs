@@ -49,8 +49,25 @@ pub(super) struct Class {
     until: u32,
     /// The place of the first one in the list of all info operations by kind.
     pub(super) first: usize,
+    /// The invocation of the latest one.
+    latest: u32,
     /// How many have begun. Without any, the class is vacant.
     pub(super) begun: usize,
+}
+
+impl Class {
+    /// Makes room for another class of this number.
+    fn vacate<const W: usize>(
+        &mut self,
+        number: usize,
+        frontier: &mut [Reached<W>],
+        counts: &mut Counts,
+    ) {
+        self.begun = 0;
+        for reached in frontier {
+            reached.at.info_counts = counts.without(reached.at.info_counts, number);
+        }
+    }
 }
 
 impl<const W: usize> Window<W> {
@@ -158,6 +175,7 @@ impl<const W: usize> Window<W> {
         let known = |class: &&mut Class| class.begun > 0 && class.kind == kind;
         if let Some(class) = self.classes.iter_mut().find(known) {
             class.begun += 1;
+            class.latest = call.invoked;
             return;
         }
         let until = object.observable_until(kind);
@@ -165,7 +183,7 @@ impl<const W: usize> Window<W> {
         if until < call.invoked {
             return;
         }
-        let class = Class { kind, until, first, begun: 1 };
+        let class = Class { kind, until, first, latest: call.invoked, begun: 1 };
         match self.classes.iter_mut().find(|class| class.begun == 0) {
             Some(vacant) => *vacant = class,
             None => self.classes.push(class),
@@ -184,10 +202,23 @@ impl<const W: usize> Window<W> {
             if class.begun > 0 && class.until > event {
                 self.first_until = self.first_until.min(class.until);
             } else if class.begun > 0 {
-                class.begun = 0;
-                for reached in &mut *frontier {
-                    reached.at.info_counts = counts.without(reached.at.info_counts, number);
-                }
+                class.vacate(number, frontier, counts);
+            }
+        }
+    }
+
+    /// Forgets the class whose latest operation is the oldest, if there are too many.
+    pub(super) fn forget_old_classes(
+        &mut self,
+        classes_max: usize,
+        frontier: &mut [Reached<W>],
+        counts: &mut Counts,
+    ) {
+        // A new class takes a vacant place, so there are too many only if none is left.
+        if self.classes.len() > classes_max && self.classes.iter().all(|class| class.begun > 0) {
+            let classes = self.classes.iter_mut().enumerate();
+            if let Some((number, oldest)) = classes.min_by_key(|(_, class)| class.latest) {
+                oldest.vacate(number, frontier, counts);
             }
         }
     }

@@ -1,5 +1,8 @@
 //! Histories whose clients got no response to some operations.
 
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+
 use checker_base::history::{History, Recorder};
 use checker_base::specification::{Call, ObjectConsistency, Specification};
 use checker_base::verdict::Verdict;
@@ -9,7 +12,11 @@ use super::oracle::Random;
 use crate::linearizability::{Limits, check_custom};
 
 /// Money may not be spent twice.
-struct Account;
+#[derive(Default)]
+struct Account {
+    /// How often it was asked for a step.
+    steps: AtomicU64,
+}
 
 impl Specification for Account {
     type State = i64;
@@ -19,6 +26,7 @@ impl Specification for Account {
     }
 
     fn step(&self, balance: &i64, call: &Call<'_>) -> Vec<i64> {
+        self.steps.fetch_add(1, Relaxed);
         let amount = call.argument.as_i64().unwrap_or_default();
         match call.f {
             "deposit" => vec![balance + amount],
@@ -33,9 +41,13 @@ impl Specification for Account {
     }
 }
 
-/// Records clients of a correct account. Some get no response, and what they asked for happens much
-/// later.
-fn recorded_account(random: &mut Random, operations: u64) -> History {
+/// Records clients of a correct account. Some get no response, and what they asked for happens
+/// after a `delay`.
+fn recorded_account(
+    random: &mut Random,
+    operations: u64,
+    delay: fn(&mut Random) -> u64,
+) -> History {
     let mut recorder = Recorder::new();
     let mut balance = 0;
     let mut process = 3;
@@ -63,7 +75,7 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
         match response {
             None if random.below(100) == 0 => {
                 recorder.info(begun);
-                late.push((time + 1 + random.below(3 * operations), f, amount));
+                late.push((time + 1 + delay(random), f, amount));
                 *client = process;
                 process += 1;
             }
@@ -78,10 +90,10 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
 #[test]
 fn operations_without_a_response_may_happen_much_later() {
     for seed in [4, 6] {
-        let history = recorded_account(&mut Random(seed), 5_000);
+        let history = recorded_account(&mut Random(seed), 5_000, |random| random.below(15_000));
         let report = check_custom(
             &history,
-            &Account,
+            &Account::default(),
             ObjectConsistency::default(),
             &Limits::default(),
             false,
@@ -89,6 +101,21 @@ fn operations_without_a_response_may_happen_much_later() {
         .0;
         assert_eq!(report.verdict, Verdict::Valid, "seed {seed}: {}", report.detail);
     }
+}
+
+#[test]
+fn operations_that_never_happened_do_not_slow_down_later_ones() {
+    let soon_or_never = |random: &mut Random| [0, u64::from(u32::MAX)][random.below(2) as usize];
+    let steps = |operations| {
+        let history = recorded_account(&mut Random(1), operations, soon_or_never);
+        let account = Account::default();
+        let consistency = ObjectConsistency::default();
+        let (report, _) = check_custom(&history, &account, consistency, &Limits::default(), false);
+        assert_eq!(report.verdict, Verdict::Valid, "{}", report.detail);
+        account.steps.into_inner()
+    };
+    let (short, long) = (steps(10_000), steps(100_000));
+    assert!(long < 15 * short, "{short} and {long} steps");
 }
 
 struct Register;

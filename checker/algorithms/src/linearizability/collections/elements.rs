@@ -1,4 +1,7 @@
 //! Groups the operations of a queue or a stack by element.
+//!
+//! The algorithms have tables by event. So only the events of the object itself are numbered, or
+//! each key would take as long as the whole history.
 
 use std::collections::HashMap;
 
@@ -70,6 +73,8 @@ pub(super) struct Collection<'a> {
     pub(super) history: &'a History,
     pub(super) object: Object<'a>,
     kinds: Vec<Kind>,
+    /// The positions of its events in the history, in order, unless it is the only object.
+    own_events: Option<Vec<u32>>,
     /// The elements that were certainly added, in order of invocation.
     pub(super) elements: Vec<Element>,
     /// The peeks, sorted by element and invocation.
@@ -116,6 +121,7 @@ impl<'a> Collection<'a> {
             history,
             object: *object,
             kinds: history.by_function(Kind::Other, kind),
+            own_events: own_events(history, object),
             elements: Vec::new(),
             peeks: Vec::new(),
             empties: Vec::new(),
@@ -127,9 +133,17 @@ impl<'a> Collection<'a> {
         Some(settled.map(|()| collection))
     }
 
-    /// Returns the number of events in the history.
+    /// Returns the number of its events.
     pub(super) fn events(&self) -> usize {
-        self.history.events()
+        self.own_events.as_ref().map_or(self.history.events(), Vec::len)
+    }
+
+    /// Returns the number of an event among its own.
+    fn event(&self, in_history: u32) -> u32 {
+        match &self.own_events {
+            Some(own) if in_history != NEVER => own.partition_point(|it| *it < in_history) as u32,
+            _ => in_history,
+        }
     }
 
     fn kind(&self, operation: &Operation) -> Kind {
@@ -158,8 +172,8 @@ impl<'a> Collection<'a> {
                 value,
                 add: place,
                 remove: NONE,
-                added_from: operation.invoked,
-                added_by: operation.completed,
+                added_from: self.event(operation.invoked),
+                added_by: self.event(operation.completed),
                 first_end: NEVER,
                 peeked_from: 0,
                 removed_from: NEVER,
@@ -176,7 +190,7 @@ impl<'a> Collection<'a> {
             let kind = self.kind(operation);
             match (kind, operation.outcome) {
                 (Kind::Remove, Outcome::Info | Outcome::Open) => {
-                    self.unknown.push((operation.invoked, place));
+                    self.unknown.push((self.event(operation.invoked), place));
                 }
                 (Kind::Remove | Kind::Peek, Outcome::Ok) => {
                     if operation.value != ValueId::NIL && !operation.value.is_scalar() {
@@ -206,8 +220,8 @@ impl<'a> Collection<'a> {
         operation: &Operation,
         number: u32,
     ) -> Result<(), u32> {
-        let from = operation.invoked;
-        let by = operation.completed;
+        let from = self.event(operation.invoked);
+        let by = self.event(operation.completed);
         let observation = Observation { place, from, by, element: number };
         if operation.value == ValueId::NIL {
             self.empties.push(Observation { element: NONE, ..observation });
@@ -288,7 +302,7 @@ impl<'a> Collection<'a> {
         let mut core = others.to_vec();
         core.extend(self.object.iter().filter(|(_, o)| of_values(o)).map(|(place, _)| place));
         let ends = core.iter().filter_map(|place| view(self.history, *place).completed());
-        let end = ends.max().unwrap_or(0) as u32;
+        let end = self.event(ends.max().unwrap_or(0) as u32);
         let unknown = self.unknown.iter().take_while(|(from, _)| *from < end);
         core.extend(unknown.map(|(_, place)| *place));
         core
@@ -344,7 +358,9 @@ impl Collection<'_> {
 
     fn seen_early(&self, element: Element) -> Contradiction {
         let mut observers = self.object.iter().filter(|(place, o)| {
-            *place != element.add && o.value == element.value && o.completed == element.first_end
+            *place != element.add
+                && o.value == element.value
+                && self.event(o.completed) == element.first_end
         });
         let observer = observers.next().map_or(element.add, |(place, _)| place);
         let then = "That had completed before the element was added by";
@@ -367,6 +383,16 @@ impl Collection<'_> {
         let then = "The element had been removed, but was still returned to";
         self.two_step_contradiction(element.value, "stale read", element.remove, then, peek)
     }
+}
+
+fn own_events(history: &History, object: &Object<'_>) -> Option<Vec<u32>> {
+    if object.len() == history.operations().len() {
+        return None;
+    }
+    let events = object.iter().flat_map(|(_, operation)| [operation.invoked, operation.completed]);
+    let mut events = Vec::from_iter(events.filter(|event| *event != NEVER));
+    events.sort_unstable();
+    Some(events)
 }
 
 /// Maps values to numbers, with a table for values with small ids.

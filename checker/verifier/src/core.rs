@@ -6,6 +6,7 @@
 //! (`omitted.rs`), or that the core is impossible whatever they did (`relaxed.rs`).
 
 use std::collections::{HashMap, HashSet};
+use std::time::Instant;
 
 use checker_base::history::{History, NEVER, Outcome, ValueId};
 use checker_base::models::Model;
@@ -32,16 +33,17 @@ pub struct Cores<'a> {
 
 impl<'a> Cores<'a> {
     /// Prepares the object `key`, whose operations are at the indexes `places` of the history. Each
-    /// test may take `steps_max` steps.
+    /// test may take `steps_max` steps, and ends at the deadline.
     pub fn of(
         history: &'a History,
         model: Model,
         key: ValueId,
         places: Vec<u32>,
         steps_max: u64,
+        deadline: Option<Instant>,
     ) -> Self {
         let verifier = Verifier::of_places(history, model, "", HashMap::default());
-        let budget = verifier.budget.in_steps(steps_max);
+        let budget = verifier.budget.with_steps(steps_max, deadline);
         Self { verifier: Verifier { steps_max, budget, ..verifier }, key, places }
     }
 

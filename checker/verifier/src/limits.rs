@@ -63,9 +63,9 @@ impl Budget {
         Self { limits, deadline: Instant::now().checked_add(limits.time), steps: u64::MAX }
     }
 
-    /// Limits steps in place of time, so that the result is the same on every machine.
-    pub(super) fn in_steps(self, steps: u64) -> Self {
-        Self { deadline: None, steps, ..self }
+    /// Limits the steps of each search, and replaces the deadline.
+    pub(super) fn with_steps(self, steps: u64, deadline: Option<Instant>) -> Self {
+        Self { deadline, steps, ..self }
     }
 
     /// Returns a small part of the budget, for an attempt that may be useless.

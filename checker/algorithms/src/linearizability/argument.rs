@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use checker_base::history::{History, Outcome, View};
+use checker_base::history::{History, Object, Outcome, View};
 use checker_base::models::Model;
 use checker_base::report::{Fingerprint, OperationReport, Violation};
 use checker_base::text::{
@@ -92,6 +92,15 @@ pub(super) fn noun(model: Model) -> &'static str {
 pub(super) fn place_of(history: &History, operation: View<'_>) -> u32 {
     let invoked = operation.operation().invoked;
     history.operations().partition_point(|other| other.invoked < invoked) as u32
+}
+
+/// Lists the operations of an object. A pass over the whole history for each violated key would
+/// take quadratic time.
+pub(super) fn views<'a>(
+    history: &'a History,
+    object: &Object<'_>,
+) -> impl Iterator<Item = View<'a>> {
+    object.iter().map(|(place, _)| history.view(place as usize))
 }
 
 /// Says what the culprit returned.

@@ -59,15 +59,6 @@ impl<'a> Blame<'a> {
         }
     }
 
-    /// Lists the core too, unless it is large and the listed operations need no more.
-    pub(super) fn complete_list(&self, Contradiction { core, argument }: &mut Contradiction) {
-        let listed = argument.listed();
-        let is_linearizable = || (self.test)(self.history, &self.object.part(&listed));
-        if core.len() <= SHOWN_MAX || is_linearizable() == Some(true) {
-            argument.shown.extend(core.iter());
-        }
-    }
-
     /// Builds an argument against one of `others`, if that is at fault and the accused is not.
     fn better_argument(&self, core: &[u32], old: &Argument, others: &[u32]) -> Option<Argument> {
         // Each `?` keeps the old argument if a test cannot decide.
@@ -172,6 +163,18 @@ impl<'a> Blame<'a> {
 
     fn view(&self, place: u32) -> View<'a> {
         self.history.view(place as usize)
+    }
+}
+
+/// Lists the core too, unless it is large and the listed operations need no more.
+pub(super) fn complete_list(
+    history: &History,
+    object: &Object<'_>,
+    test: Test<'_>,
+    Contradiction { core, argument }: &mut Contradiction,
+) {
+    if core.len() <= SHOWN_MAX || test(history, &object.part(&argument.listed())) == Some(true) {
+        argument.shown.extend(core.iter());
     }
 }
 

@@ -1,5 +1,5 @@
 //! Limits the time, memory and steps of a search. The clock can only turn a verdict into
-//! *unknown*.
+//! *unknown*, or leave a proof longer than it need be.
 
 use std::time::{Duration, Instant};
 
@@ -34,7 +34,8 @@ impl Default for Limits {
 /// The limits of a check that has begun.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
-    deadline: Instant,
+    /// The end of the time limit, unless only steps and memory count.
+    pub(super) deadline: Option<Instant>,
     limits: Limits,
     /// The memory limit of one search. Searches that may run in parallel share the memory.
     memory_bytes_each: u64,
@@ -79,7 +80,7 @@ impl Budget {
     pub(super) fn new(limits: &Limits) -> Self {
         let searches = rayon::current_num_threads().max(1) as u64;
         Self {
-            deadline: Instant::now() + limits.time,
+            deadline: Instant::now().checked_add(limits.time),
             limits: *limits,
             memory_bytes_each: limits.memory_bytes / searches,
             steps: u64::MAX,
@@ -91,6 +92,17 @@ impl Budget {
         Self { steps: steps.min(self.steps), ..*self }
     }
 
+    /// Returns the budget of a search on which the name of a violation depends. Only steps limit
+    /// it, because a fingerprint must be the same on a slow host.
+    pub(super) fn for_naming(&self, steps: u64) -> Self {
+        Self { deadline: None, ..self.with_steps(steps) }
+    }
+
+    /// Whether the time limit was reached.
+    pub(super) fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
     /// Fails if a search that has taken `steps` and holds `bytes` reached a limit. Everything
     /// before the event `decided` is linearizable.
     pub(super) fn check(&self, steps: u64, bytes: u64, decided: usize) -> Result<(), Exhausted> {
@@ -100,7 +112,7 @@ impl Budget {
         if bytes > self.memory_bytes_each {
             return Err(Exhausted::Memory { limit: self.limits.memory_bytes, decided });
         }
-        if Instant::now() > self.deadline {
+        if self.is_late() {
             return Err(Exhausted::Time { limit: self.limits.time, decided });
         }
         Ok(())

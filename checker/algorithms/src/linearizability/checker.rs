@@ -7,7 +7,7 @@ use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 
 use super::argument::{Contradiction, IMPOSSIBLE};
-use super::blame::Blame;
+use super::blame::{Blame, complete_list};
 use super::budget::{Budget, Exhausted};
 use super::decision::{Decision, Refutation};
 use super::minimal::is_proof_for_register;
@@ -121,7 +121,7 @@ impl<'a> Checker<'a> {
         };
 
         // Many collections need no search, above all those with unique values.
-        if let Some(decision) = collections::decide(history, model, object, with_order) {
+        if let Some(decision) = collections::decide(history, model, object, budget, with_order) {
             return Ok(decision);
         }
 
@@ -133,26 +133,34 @@ impl<'a> Checker<'a> {
     /// Turns a contradiction into a violation that names the operation at fault.
     fn refute(&self, object: &Object<'_>, mut found: Contradiction, budget: &Budget) -> Refutation {
         let Self { history, model, .. } = *self;
-        let budget =
-            budget.with_steps(BLAME_STEPS + BLAME_STEPS_PER_OPERATION * object.len() as u64);
-        let test = |history: &History, object: &Object<'_>| {
-            Checker::new(history, model).test(object, &budget)
-        };
-        let blame = Blame::new(history, object, &test);
+        let steps = BLAME_STEPS + BLAME_STEPS_PER_OPERATION * object.len() as u64;
+        let naming = budget.for_naming(steps);
+        let explaining = budget.with_steps(steps);
         let is_register = matches!(self.algorithm, Algorithm::Register(_));
 
-        // Any other argument about a register shows that its culprit contradicts what was known.
-        if !is_register || found.argument.kind == IMPOSSIBLE {
-            blame.assign(&mut found);
+        // Another culprit makes any violation an impossible result. But any other argument about a
+        // register shows that its culprit contradicts what was known.
+        if found.argument.kind == IMPOSSIBLE {
+            Blame::new(history, object, &test_within(model, explaining)).assign(&mut found);
+        } else if !is_register {
+            Blame::new(history, object, &test_within(model, naming)).assign(&mut found);
         }
         // It may do so with other writes than those of the core, which would only distract.
-        if !is_register || !is_proof_for_register(history, object, found.argument.listed()) {
-            blame.complete_list(&mut found);
+        if !is_register || !is_proof_for_register(history, object, found.argument.listed(), budget)
+        {
+            complete_list(history, object, &test_within(model, explaining), &mut found);
         }
 
         if is_register {
-            name_stale_read(&mut found.argument, history, &object.part(&found.core), &budget);
+            name_stale_read(&mut found.argument, history, &object.part(&found.core), &naming);
         }
         Refutation { core: found.core, violation: found.argument.violation(history, model) }
+    }
+}
+
+/// Returns a test of objects that decides nothing after the deadline, not even without a search.
+fn test_within(model: Model, budget: Budget) -> impl Fn(&History, &Object<'_>) -> Option<bool> {
+    move |history, object| {
+        if budget.is_late() { None } else { Checker::new(history, model).test(object, &budget) }
     }
 }

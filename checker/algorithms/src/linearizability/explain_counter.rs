@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use checker_base::history::{History, Outcome, View};
+use checker_base::history::{History, Object, Outcome, View};
+
+use super::argument::views;
 
 /// The sums that a read can have returned, as far as the intervals of the adds show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,10 +16,9 @@ pub(super) struct SumBounds {
 impl SumBounds {
     /// Adds up what had certainly been added before a read began, and what may have been added
     /// before it completed.
-    pub(super) fn of(history: &History, read: View<'_>) -> Self {
+    pub(super) fn of(history: &History, object: &Object<'_>, read: View<'_>) -> Self {
         let mut bounds = Self { least: 0, most: 0 };
-        let key = read.operation().key;
-        let adds = history.views().filter(|view| view.f() == "add" && view.operation().key == key);
+        let adds = views(history, object).filter(|view| view.f() == "add");
         for add in adds.filter(|add| add.outcome() != Outcome::Fail) {
             let number = i128::from(add.value().as_i64().unwrap_or(0));
             let is_certain = add.outcome() == Outcome::Ok

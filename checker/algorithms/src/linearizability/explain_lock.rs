@@ -1,21 +1,26 @@
 //! Explains why a lock cannot have been acquired or released as recorded: who held it, since when,
 //! and which operation came too late to change that.
 
-use checker_base::history::{History, Outcome, View};
+use checker_base::history::{History, Object, Outcome, View};
 use checker_base::text::{
     counted, describe, describe_interval, describe_operation, describe_process, seconds,
 };
 
-use super::argument::{Argument, SHOWN_MAX};
+use super::argument::{Argument, SHOWN_MAX, views};
 
 /// Explains why the culprit, an `acquire` or a `release`, cannot have succeeded. The core are the
 /// places of the operations that are not linearizable by themselves.
-pub(super) fn explain_lock(history: &History, core: &[u32], culprit: u32) -> Argument {
+pub(super) fn explain_lock(
+    history: &History,
+    object: &Object<'_>,
+    core: &[u32],
+    culprit: u32,
+) -> Argument {
     let view = |place: u32| history.view(place as usize);
     let others = core.iter().copied().filter(|other| *other != culprit);
     let shown = others.clone().rev().take(SHOWN_MAX).collect();
     let explainer =
-        Explainer { history, culprit: view(culprit), others: others.map(view).collect() };
+        Explainer { history, object, culprit: view(culprit), others: others.map(view).collect() };
     let (kind, mut steps) = explainer.argue();
     steps.insert(0, format!("{}.", describe(view(culprit))));
     Argument { kind: kind.into(), culprit, steps, shown }
@@ -28,6 +33,7 @@ const RELEASED_WHILE_FREE: &str = "released while free";
 
 struct Explainer<'a> {
     history: &'a History,
+    object: &'a Object<'a>,
     culprit: View<'a>,
     /// The other operations of the core, in order of invocation.
     others: Vec<View<'a>>,
@@ -93,13 +99,13 @@ impl Explainer<'_> {
     /// Explains that the lock was free, because every acquire had been followed by a release.
     fn never_held(&self) -> Vec<String> {
         let last_before = |f: &'static str| {
-            let key = self.culprit.operation().key;
-            let succeeded = move |view: &View<'_>| {
-                view.f() == f && view.operation().key == key && view.outcome() == Outcome::Ok
-            };
+            let succeeded = move |view: &View<'_>| view.f() == f && view.outcome() == Outcome::Ok;
             let begin = self.culprit.invoked();
             let is_before = move |view: &View<'_>| view.completed().is_some_and(|end| end < begin);
-            self.history.views().filter(succeeded).filter(is_before).max_by_key(View::completed)
+            views(self.history, self.object)
+                .filter(succeeded)
+                .filter(is_before)
+                .max_by_key(View::completed)
         };
         match (last_before("acquire"), last_before("release")) {
             (Some(acquire), Some(release)) => vec![
@@ -113,10 +119,9 @@ impl Explainer<'_> {
 
     /// Finds the first release by the process that acquired the lock, after it did.
     fn next_release(&self, holder: View<'_>) -> Option<View<'_>> {
-        self.history.views().find(|view| {
+        views(self.history, self.object).find(|view| {
             view.f() == "release"
                 && view.process() == holder.process()
-                && view.operation().key == holder.operation().key
                 && view.invoked() > holder.invoked()
         })
     }

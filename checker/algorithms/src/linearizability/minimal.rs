@@ -4,15 +4,17 @@
 //! it knows which operations may be left out. Only the size of a core depends on it: the violation
 //! was found before.
 
-use std::cell::{Cell, RefCell};
 use std::cmp::Reverse;
+use std::time::Instant;
 
 use checker_base::history::History;
 use checker_base::history::Object;
 use checker_base::models::Model;
 use checker_verifier::Cores;
 
-use super::delta_debugging::{Core, minimize, try_recent};
+use super::argument::SHOWN_MAX;
+use super::budget::Budget;
+use super::delta_debugging::{Core, Reducer};
 
 /// Larger cores are only reduced to their most recent operations, or left as they are.
 const CORE_MAX: usize = 512;
@@ -30,30 +32,35 @@ pub(super) struct Minimal {
 }
 
 /// Removes operations from a core as long as it proves a violation, the culprit last.
+///
+/// At the deadline it returns the smallest core so far. Only a core that a report lists in full is
+/// always made minimal: that takes few attempts, and the name of its violation may depend on it.
 pub(super) fn minimal(
     history: &History,
     model: Model,
     object: &Object<'_>,
     core: Vec<u32>,
     culprit: u32,
+    budget: &Budget,
 ) -> Minimal {
     let completed = |place: &u32| history.operations()[*place as usize].completed;
     // The culprit comes first, then the other operations from the most recent to the oldest.
     let mut ordered = core.clone();
     ordered.sort_unstable_by_key(|place| (*place != culprit, Reverse(completed(place)), *place));
     ordered.dedup();
-    let parts = Parts::of(history, model, object);
-    let proves = |places| parts.proves(places);
-    let small = try_recent(&ordered, proves).or_else(|| {
-        let is_small = ordered.len() <= CORE_MAX;
-        if is_small { proves(ordered) } else { None }
-    });
+    let deadline = if ordered.len() <= SHOWN_MAX { None } else { budget.deadline };
+    let mut reducer = Reducer::until(deadline, prover(history, model, object, deadline))
+        .with_attempts(WORK_MAX / object.len().max(1));
+    let small = match reducer.try_recent(&ordered) {
+        None if ordered.len() <= CORE_MAX => reducer.attempt(ordered),
+        recent => recent,
+    };
 
     // Without a small core that the verifier accepts, the original one stays.
     let Some(mut least) = small else { return Minimal { core, culprit } };
     loop {
         let before = least.witnesses.len();
-        least = minimize(least, proves);
+        least = reducer.minimize(least);
         if least.witnesses.len() == before {
             break;
         }
@@ -70,6 +77,7 @@ pub(super) fn is_proof_for_register(
     history: &History,
     object: &Object<'_>,
     part: Vec<u32>,
+    budget: &Budget,
 ) -> bool {
     let values = Vec::from_iter(part.iter().map(|at| history.operations()[*at as usize].value));
     // Reads and writes of other values cannot matter, and the verifier would read them all. But an
@@ -81,30 +89,20 @@ pub(super) fn is_proof_for_register(
             relevant.push(place);
         }
     }
-    Parts::of(history, Model::CasRegister, &object.part(&relevant)).proves(part).is_some()
+    prover(history, Model::CasRegister, &object.part(&relevant), budget.deadline)(part).is_some()
 }
 
-/// Candidates for cores of one object, and how many more may be tried.
-struct Parts<'a> {
-    cores: RefCell<Cores<'a>>,
-    attempts_left: Cell<usize>,
-}
-
-impl<'a> Parts<'a> {
-    fn of(history: &'a History, model: Model, object: &Object<'_>) -> Self {
-        let places: Vec<u32> = object.iter().map(|(place, _)| place).collect();
-        let attempts_left = Cell::new(WORK_MAX / places.len().max(1));
-        let cores = Cores::of(history, model, object.key, places, STEPS_PER_PART);
-        Self { cores: cores.into(), attempts_left }
-    }
-
-    /// Returns the core with the event at which it ends, if it proves a violation. Uses up one
-    /// attempt, and returns nothing once none is left.
-    fn proves(&self, witnesses: Vec<u32>) -> Option<Core<u32>> {
-        self.attempts_left.set(self.attempts_left.get().checked_sub(1)?);
-        let end = self.cores.borrow_mut().end(&witnesses)?;
-        Some(Core { witnesses, part: end })
-    }
+/// Returns a test of some operations of an object. If they prove a violation, it returns them with
+/// the event at which they end.
+fn prover<'a>(
+    history: &'a History,
+    model: Model,
+    object: &Object<'_>,
+    deadline: Option<Instant>,
+) -> impl FnMut(Vec<u32>) -> Option<Core<u32>> + use<'a> {
+    let places = object.iter().map(|(place, _)| place).collect();
+    let mut cores = Cores::of(history, model, object.key, places, STEPS_PER_PART, deadline);
+    move |witnesses| Some(Core { part: cores.end(&witnesses)?, witnesses })
 }
 
 #[cfg(test)]
@@ -121,10 +119,9 @@ mod tests {
         object: &Object<'_>,
         core: &[u32],
     ) -> bool {
-        let parts = Parts::of(history, model, object);
+        let mut proves = prover(history, model, object, None);
         let without =
             |left_out: &u32| core.iter().copied().filter(|place| place != left_out).collect();
-        parts.proves(core.to_vec()).is_some()
-            && core.iter().all(|place| parts.proves(without(place)).is_none())
+        proves(core.to_vec()).is_some() && core.iter().all(|place| proves(without(place)).is_none())
     }
 }

@@ -43,8 +43,7 @@ pub use self::budget::Limits;
 use self::budget::{Budget, Exhausted};
 use self::checker::Checker;
 pub(crate) use self::decision::{Decision, Refutation};
-pub use self::delta_debugging::{Core, minimize};
-pub use self::register::explain_register;
+pub use self::delta_debugging::{Core, Reducer};
 use self::summary::Summary;
 
 /// The name of the check.

@@ -1,7 +1,14 @@
 //! Builds small histories for the tests against oracles.
 
+use std::time::Duration;
+
 use checker_base::history::{Event, EventType, History, Outcome, Process};
+use checker_base::models::Model;
+use checker_base::verdict::Verdict;
+use checker_verifier::{consistency_of, verify_all};
 use serde_json::Value;
+
+use super::{Limits, evaluate};
 
 /// An operation as an oracle sees it.
 #[derive(Clone, Debug)]
@@ -70,4 +77,18 @@ pub(super) fn history(operations: &[Operation]) -> History {
     let numbered = events.into_iter().enumerate();
     let events = numbered.map(|(index, (_, event))| Event { index: index as u64, ..event });
     History::pair(events.collect()).unwrap()
+}
+
+/// Checks a history whose deadline has passed. If that needs no search and finds a violation, it
+/// must have its usual fingerprint, and a proof that the verifier accepts.
+pub(super) fn assert_same_name_without_time(history: &History, model: Model) {
+    let no_time = Limits { time: Duration::ZERO, ..Limits::default() };
+    let (late, proofs) = evaluate(history, model, &no_time, false);
+    if late.verdict != Verdict::Invalid {
+        return;
+    }
+    let (usual, _) = evaluate(history, model, &Limits::default(), false);
+    let [late, usual] = [&late.violations[0], &usual.violations[0]];
+    assert_eq!(late.fingerprint, usual.fingerprint, "{late:#?} {usual:#?}");
+    verify_all(history, model, consistency_of(model), &proofs).unwrap();
 }

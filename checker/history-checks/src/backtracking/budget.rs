@@ -36,6 +36,10 @@ impl Budget {
         format!("{limit} at {}: {remedy}", seconds(time))
     }
 
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.start.checked_add(self.limits.time)
+    }
+
     pub(super) fn is_late(&self) -> bool {
         self.left().time.is_zero()
     }

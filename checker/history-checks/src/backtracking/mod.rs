@@ -6,7 +6,7 @@
 mod budget;
 mod links;
 
-use checker_algorithms::linearizability::{Core, minimize};
+use checker_algorithms::linearizability::{Core, Reducer};
 use rustc_hash::FxHashSet;
 
 pub(super) use self::budget::Budget;
@@ -245,7 +245,8 @@ fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>, budget: &Budget) -> Vec
     let impossible = |witnesses: Vec<u32>| {
         Some(Core { part: contradiction(problem, &part, &witnesses, budget)?, witnesses })
     };
-    minimize(Core { witnesses, part: part.clone() }, impossible).part
+    let core = Core { witnesses, part: part.clone() };
+    Reducer::until(budget.deadline(), impossible).minimize(core).part
 }
 
 /// Returns the indices of the operations that can be part of a contradiction.

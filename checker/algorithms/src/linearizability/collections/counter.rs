@@ -32,7 +32,7 @@ pub(in crate::linearizability) fn counter(
             let order = order.into_iter().map(|(_, place)| place).collect();
             Ok(with_order.then_some(order))
         }
-        Err(conflict) => Err(contradiction(history, &steps, &conflict)),
+        Err(conflict) => Err(contradiction(history, object, &steps, &conflict)),
     })
 }
 
@@ -192,7 +192,12 @@ impl Count {
 }
 
 /// Explains a conflict and finds a core that proves it whatever the other adds did.
-fn contradiction(history: &History, steps: &[Step], conflict: &Conflict) -> Contradiction {
+fn contradiction(
+    history: &History,
+    object: &Object<'_>,
+    steps: &[Step],
+    conflict: &Conflict,
+) -> Contradiction {
     let read = steps[conflict.at];
     let adds = || steps.iter().filter(|step| step.read.is_none());
     let begun: Vec<_> = adds().filter(|step| step.from < read.by).collect();
@@ -231,7 +236,8 @@ fn contradiction(history: &History, steps: &[Step], conflict: &Conflict) -> Cont
                 lines.push(format!("Every add is of {unit}, so no sum is what was read."));
             }
             let read = view(history, read.place);
-            let kind = SumBounds::of(history, read).kind(read.value().as_i64().unwrap_or(0).into());
+            let kind = SumBounds::of(history, object, read)
+                .kind(read.value().as_i64().unwrap_or(0).into());
             (kind, begun.iter().map(|step| step.place).collect(), vec![])
         }
     };

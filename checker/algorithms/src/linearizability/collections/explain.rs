@@ -8,6 +8,7 @@ use checker_base::text::{describe, describe_value};
 
 use crate::linearizability::argument::SHOWN_MAX;
 pub(super) use crate::linearizability::argument::{Argument, Contradiction};
+use crate::linearizability::budget::Budget;
 use crate::linearizability::explain_lock::explain_lock;
 use crate::linearizability::minimal::{Minimal, minimal};
 
@@ -20,12 +21,13 @@ pub(super) fn reduced(
     model: Model,
     object: &Object<'_>,
     Contradiction { mut core, mut argument }: Contradiction,
+    budget: &Budget,
 ) -> Contradiction {
     core.sort_unstable();
     core.dedup();
-    let Minimal { core, culprit } = minimal(history, model, object, core, argument.culprit);
+    let Minimal { core, culprit } = minimal(history, model, object, core, argument.culprit, budget);
     if model == Model::Mutex {
-        argument = explain_lock(history, &core, culprit);
+        argument = explain_lock(history, object, &core, culprit);
     }
     argument.shown.truncate(SHOWN_MAX);
     Contradiction { core, argument }

@@ -27,6 +27,7 @@ use checker_base::history::Object;
 use checker_base::models::Model;
 
 use self::explain::{Contradiction, Decided, reduced};
+use super::budget::Budget;
 use super::decision::Decision;
 
 /// Checks an object if there is an algorithm that applies. Returns a linearization if one is asked
@@ -35,11 +36,12 @@ pub(super) fn decide(
     history: &History,
     model: Model,
     object: &Object<'_>,
+    budget: &Budget,
     with_order: bool,
 ) -> Option<Decision<Contradiction>> {
     Some(match specialised(model)?(history, object, with_order)? {
         Ok(order) => Decision::Valid { order },
-        Err(found) => Decision::Invalid(Box::new(reduced(history, model, object, found))),
+        Err(found) => Decision::Invalid(Box::new(reduced(history, model, object, found, budget))),
     })
 }
 

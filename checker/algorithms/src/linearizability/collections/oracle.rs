@@ -5,14 +5,18 @@ use std::collections::{BTreeSet, HashSet};
 
 use checker_base::history::Objects;
 use checker_base::history::{History, Outcome, ValueId};
+use checker_base::models::Model;
 use checker_base::proof::{ObjectProof, Proof};
 use checker_verifier::verify_all;
 use serde_json::{Value, json};
 
-use super::decide;
+use super::{Contradiction, decide};
+use crate::linearizability::budget::{Budget, Limits};
 use crate::linearizability::decision::Decision;
 use crate::linearizability::minimal::is_minimal;
-use crate::linearizability::oracle_history::{self, Operation, placed};
+use crate::linearizability::oracle_history::{
+    self, Operation, assert_same_name_without_time, placed,
+};
 
 /// A kind of object, by the name of its model, and the mixes of operations to test.
 struct Kind {
@@ -349,10 +353,13 @@ fn evaluate(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
     let history = history(operations);
     let objects = Objects::of(&history);
     let model = kind.name.parse().unwrap();
-    let explained = decide(&history, model, &objects.get(0), true);
-    let quick = decide(&history, model, &objects.get(0), false);
+    let budget = Budget::new(&Limits::default());
+    let explained = decide(&history, model, &objects.get(0), &budget, true);
+    let quick = decide(&history, model, &objects.get(0), &budget, false);
     let is_violated = matches!(explained, Some(Decision::Invalid(_)));
     assert_eq!(is_violated, super::is_violated(&history, model, &objects.get(0)) == Some(true));
+    assert_same_name_without_time(&history, model);
+    assert_same_beside_another_key(operations, model, explained.as_ref());
     *(if expected { &mut tally.valid } else { &mut tally.invalid }) += 1;
     match (explained, quick) {
         (None, None) => {}
@@ -377,6 +384,38 @@ fn evaluate(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
             tally.invalid_decided += 1;
         }
         other => panic!("{}: {other:?} of {operations:#?}", kind.name),
+    }
+}
+
+/// Checks the operations once more, with an operation of another object after each of their events.
+fn assert_same_beside_another_key(
+    operations: &[Operation],
+    model: Model,
+    alone: Option<&Decision<Contradiction>>,
+) {
+    let mut all = Vec::new();
+    for operation in operations {
+        let invoked = 2 * operation.invoked;
+        let completed = operation.completed.map(|event| 2 * event);
+        all.push(Operation { invoked, completed, ..operation.clone() });
+        let completed = completed.map(|event| event + 1);
+        all.push(Operation { invoked: invoked + 1, completed, ..operation.clone() });
+    }
+    let history = history(&all);
+    let places = Vec::from_iter((0..all.len() as u32).step_by(2));
+    let objects = Objects::of(&history);
+    let budget = Budget::new(&Limits::default());
+    match (decide(&history, model, &objects.get(0).part(&places), &budget, true), alone) {
+        (Some(Decision::Valid { order: Some(order) }), Some(Decision::Valid { .. })) => {
+            let order = Vec::from_iter(order.iter().map(|it| it / 2));
+            assert!(is_witness(operations, &order), "{order:?} of {operations:#?}");
+        }
+        (Some(Decision::Invalid(found)), Some(Decision::Invalid(alone))) => {
+            assert_eq!(Vec::from_iter(found.core.iter().map(|it| it / 2)), alone.core);
+            assert_eq!(found.argument.kind, alone.argument.kind);
+        }
+        (None, None) => {}
+        other => panic!("{other:?} of {operations:#?}"),
     }
 }
 
@@ -424,7 +463,8 @@ fn proves_itself(kind: &Kind) {
         let operations = operations(kind, class, count, &mut random);
         let history = history(&operations);
         let model = kind.name.parse().unwrap();
-        match decide(&history, model, &Objects::of(&history).get(0), true) {
+        let budget = Budget::new(&Limits::default());
+        match decide(&history, model, &Objects::of(&history).get(0), &budget, true) {
             Some(Decision::Valid { order }) => {
                 assert!(is_witness(&operations, &order.unwrap()), "{}: {operations:?}", kind.name);
                 valid += 1;

@@ -11,7 +11,7 @@ fn checked(model: Model, text: &str) -> (Verdict, String, Vec<u32>) {
         text.trim().lines().enumerate().map(|(n, line)| (n as u64, line.trim())).collect();
     let history = history(&events);
     let object = Objects::of(&history);
-    match decide(&history, model, &object.get(0), true) {
+    match decide(&history, model, &object.get(0), &Budget::new(&Default::default()), true) {
         Some(Decision::Valid { .. }) => (Verdict::Valid, String::new(), vec![]),
         Some(Decision::Invalid(found)) => {
             (Verdict::Invalid, found.argument.violation(&history, model).summary, found.core)

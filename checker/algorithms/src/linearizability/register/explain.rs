@@ -17,8 +17,6 @@ use super::calls::{self, Call, Dense, Function, Register};
 pub(super) struct Evidence<'a> {
     /// All operations on the key, including failed ones.
     pub(super) operations: &'a [View<'a>],
-    /// Whether `operations` are the whole history of the key, and not only those still in memory.
-    pub(super) is_whole: bool,
     /// The operations that are not linearizable by themselves.
     pub(super) core: &'a Register,
     /// The place in the core of the operation that no order explains.
@@ -30,13 +28,12 @@ pub(super) struct Evidence<'a> {
 /// Explains why the operation at `evidence.at` cannot have had its result. If only the order of the
 /// whole core shows that, and another of its reads is plainly stale, that read is the culprit.
 pub(super) fn explain(history: &History, evidence: Evidence<'_>) -> Argument {
-    let Evidence { operations, is_whole, core, at, possible } = evidence;
+    let Evidence { operations, core, at, possible } = evidence;
     let view = |call: &Call| history.view(call.operation as usize);
     let culprit = view(&core.calls[at]);
     let core_operations: Vec<_> = core.calls.iter().map(view).collect();
     let functions = &calls::functions(history);
-    let explainer =
-        Explainer { history, functions, operations, is_whole, core: &core_operations, culprit };
+    let explainer = Explainer { history, functions, operations, core: &core_operations, culprit };
     let mut reason = explainer.argue();
     if reason.kind == IMPOSSIBLE
         && let Some(argument) = explainer.other_stale_read()
@@ -54,7 +51,6 @@ struct Explainer<'a> {
     history: &'a History,
     functions: &'a [Function],
     operations: &'a [View<'a>],
-    is_whole: bool,
     core: &'a [View<'a>],
     culprit: View<'a>,
 }
@@ -88,9 +84,6 @@ impl<'a> Explainer<'a> {
     /// Finds another operation of the core that observed a value that was written only once, and
     /// had certainly been replaced.
     fn other_stale_read(&self) -> Option<Argument> {
-        if !self.is_whole {
-            return None; // A forgotten operation may have written the value too.
-        }
         let others = self.core.iter().filter(|other| **other != self.culprit);
         others.take(SHOWN_MAX).find_map(|other| {
             let explainer = Self { culprit: *other, ..*self };
@@ -186,8 +179,7 @@ impl<'a> Explainer<'a> {
             seconds(self.culprit.invoked_time())
         ));
 
-        let may_be_lost = self.is_whole && self.is_missing_since(later);
-        let hint = may_be_lost.then(|| {
+        let hint = self.is_missing_since(later).then(|| {
             let write = describe_operation(later);
             format!("No operation after the acknowledged `{write}` observed it: it may be lost.")
         });

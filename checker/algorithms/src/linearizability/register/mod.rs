@@ -21,7 +21,7 @@ use std::sync::Mutex;
 use checker_base::history::{History, NEVER, ValueId};
 use checker_base::history::{Object, Objects};
 use checker_base::models::Model;
-use checker_base::report::{CheckReport, STALE_READ, Violation, ViolationGroup};
+use checker_base::report::{CheckReport, STALE_READ, ViolationGroup};
 use rustc_hash::FxHashMap;
 
 use self::calls::{Call, Dense, Function, Register};
@@ -30,7 +30,7 @@ use self::explain::{Evidence, explain};
 use self::search::{BeamResult, SearchResult};
 use self::unique::{Solution, Zones};
 use super::argument::Contradiction;
-use super::budget::{Budget, Exhausted, Limits};
+use super::budget::{Budget, Exhausted};
 use super::decision::Decision;
 use super::minimal::minimal;
 
@@ -175,26 +175,10 @@ impl<'a> RegisterChecker<'a> {
         let Conflict { core, at, possible } = conflict;
         let operations: Vec<_> =
             object.iter().map(|(place, _)| self.history.view(place as usize)).collect();
-        let evidence =
-            Evidence { operations: &operations, is_whole: true, core: &core, at, possible };
+        let evidence = Evidence { operations: &operations, core: &core, at, possible };
         let argument = explain(self.history, evidence);
         Contradiction { core: core.calls.iter().map(|call| call.operation).collect(), argument }
     }
-}
-
-/// Explains why an operation of a register cannot have had its result. The history consists only of
-/// the few operations that prove it. Returns nothing if the operation has no consequence.
-pub fn explain_register(history: &History, culprit: usize) -> Option<Violation> {
-    let objects = Objects::of(history);
-    let core = Register::prepare(history, &calls::functions(history), &objects.get(0));
-    let at = core.calls.iter().position(|call| call.operation as usize == culprit)?;
-    let operations: Vec<_> = history.views().collect();
-    let evidence =
-        Evidence { operations: &operations, is_whole: false, core: &core, at, possible: None };
-    let mut argument = explain(history, evidence);
-    let budget = Budget::new(&Limits::default()).with_steps(STEPS_PER_CULPRIT);
-    name_stale_read(&mut argument, history, &objects.get(0), &budget);
-    Some(argument.violation(history, Model::CasRegister))
 }
 
 /// The proof that a register is not linearizable.
@@ -248,7 +232,7 @@ impl Conflict {
     /// Finds the culprit within a core. `possible` are the event at which the search of all
     /// operations ended, and the possible values just before.
     fn new(core: Register, possible: Option<(u32, Vec<Dense>)>, budget: &Budget) -> Self {
-        let stuck = match search::search(&core, &budget.with_steps(STEPS_PER_CULPRIT), false) {
+        let stuck = match search::search(&core, &budget.for_naming(STEPS_PER_CULPRIT), false) {
             Ok(SearchResult::NotLinearizable { at, .. }) => Some(at),
             _ => None,
         };
@@ -266,7 +250,7 @@ impl Conflict {
         let places = core.calls.iter().map(|call| call.operation).collect();
         let Call { operation, completed, .. } = core.calls[at];
         // The register may have cas, and a register without them is checked alike.
-        let least = minimal(history, Model::CasRegister, object, places, operation).core;
+        let least = minimal(history, Model::CasRegister, object, places, operation, budget).core;
         if least.len() == core.calls.len() {
             return Self { core, at, possible };
         }

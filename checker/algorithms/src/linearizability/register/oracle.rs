@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::super::budget::{Budget, Limits};
 use super::super::minimal::is_minimal;
-use super::super::oracle_history::{Operation, history, placed};
+use super::super::oracle_history::{Operation, assert_same_name_without_time, history, placed};
 use super::calls::{self, Dense, INITIAL, Register, Step};
 use super::search::{SearchResult, search};
 use super::unique::{Solution, Zones, blocks, zones};
@@ -211,6 +211,7 @@ fn check_all(
     asked: &mut Tally,
 ) -> Result<(), TestCaseError> {
     let history = history(operations);
+    assert_same_name_without_time(&history, Model::CasRegister);
     let functions = calls::functions(&history);
     let objects = Objects::of(&history);
     let object = objects.get(0);

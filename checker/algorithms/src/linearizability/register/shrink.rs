@@ -9,7 +9,7 @@
 //! So a core is built around a few operations that certainly happened, its *witnesses*.
 
 use super::super::budget::Budget;
-use super::super::delta_debugging::{Core, minimize, try_recent};
+use super::super::delta_debugging::{Core, Reducer};
 use super::calls::{Dense, INITIAL, Register, Step, UNOBSERVED};
 use super::search::{SearchResult, search};
 
@@ -23,20 +23,21 @@ const STEPS_PER_PROBE: u64 = 200_000;
 pub(super) fn local(register: &Register, end: u32, budget: &Budget) -> Option<Register> {
     let shrinker = Shrinker::new(register, budget);
     let witnesses = shrinker.witnesses(end, false);
-    let probe = |witnesses| shrinker.probe(witnesses);
-    Some(minimize(try_recent(&witnesses, probe)?, probe).part)
+    let mut reducer = shrinker.reducer();
+    let core = reducer.try_recent(&witnesses)?;
+    Some(reducer.minimize(core).part)
 }
 
 /// Finds a core by removing witnesses. `at` is the operation whose completion no order explains.
 pub(super) fn shrink(register: &Register, at: usize, budget: &Budget) -> Register {
     let end = register.calls[at].completed;
     let shrinker = Shrinker::new(register, budget);
-    let probe = |witnesses| shrinker.probe(witnesses);
+    let mut reducer = shrinker.reducer();
     for with_refuters in [false, true] {
         let witnesses = shrinker.witnesses(end, with_refuters);
-        let found = try_recent(&witnesses, probe).or_else(|| probe(witnesses));
+        let found = reducer.try_recent(&witnesses).or_else(|| reducer.attempt(witnesses));
         if let Some(core) = found {
-            return minimize(core, probe).part;
+            return reducer.minimize(core).part;
         }
     }
     register.only(|_, call| call.invoked <= end)
@@ -47,7 +48,6 @@ struct Shrinker<'a> {
     budget: Budget,
     /// The possible writers of each value. The last entry is for values that no operation observes.
     writers: Vec<Vec<u32>>,
-    probes_left: std::cell::Cell<usize>,
 }
 
 impl<'a> Shrinker<'a> {
@@ -60,7 +60,12 @@ impl<'a> Shrinker<'a> {
             }
         }
         let budget = budget.with_steps(STEPS_PER_PROBE);
-        Self { register, budget, writers, probes_left: PROBES_MAX.into() }
+        Self { register, budget, writers }
+    }
+
+    fn reducer(&self) -> Reducer<impl FnMut(Vec<u32>) -> Option<Core<Register>>> {
+        Reducer::until(self.budget.deadline, |witnesses| self.probe(witnesses))
+            .with_attempts(PROBES_MAX)
     }
 
     /// Returns the operations that certainly happened by an event, the last to complete first. A
@@ -77,12 +82,8 @@ impl<'a> Shrinker<'a> {
         witnesses
     }
 
-    /// Returns the part around these witnesses if it is not linearizable. Uses up one probe.
+    /// Returns the part around these witnesses if it is not linearizable.
     fn probe(&self, witnesses: Vec<u32>) -> Option<Core<Register>> {
-        if witnesses.is_empty() || self.probes_left.get() == 0 {
-            return None;
-        }
-        self.probes_left.set(self.probes_left.get() - 1);
         let places = self.closed(&witnesses);
         let register = self.register.only(|place, _| places.binary_search(&(place as u32)).is_ok());
         let stuck = matches!(

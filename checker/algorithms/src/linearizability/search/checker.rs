@@ -122,10 +122,10 @@ fn build_contradiction<S: SequentialSpecification>(
 ) -> Contradiction {
     let stuck = whole.calls[at as usize].operation;
     let places = core.calls.iter().map(|call| call.operation).collect();
-    let found = minimal(checker.history, checker.model, object, places, stuck);
+    let found = minimal(checker.history, checker.model, object, places, stuck, budget);
     let Minimal { core: places, culprit } = found;
     if matches!(checker.model, Model::Lock | Model::Mutex) {
-        let argument = explain_lock(checker.history, &places, culprit);
+        let argument = explain_lock(checker.history, object, &places, culprit);
         return Contradiction { core: places, argument };
     }
 
@@ -133,7 +133,8 @@ fn build_contradiction<S: SequentialSpecification>(
         describe_states(checker, whole, possible)
     } else {
         // The minimal core ends at another operation, so its states need a search of their own.
-        let kept = core.calls.iter().filter(|call| places.contains(&call.operation)).copied();
+        let kept =
+            core.calls.iter().filter(|call| places.binary_search(&call.operation).is_ok()).copied();
         let core = core.only(kept.collect());
         match search(&core, &budget.with_steps(STEPS_PER_CULPRIT), false) {
             Ok(SearchResult::NotLinearizable { at, possible })
@@ -152,7 +153,7 @@ fn build_contradiction<S: SequentialSpecification>(
     };
     let open = places.iter().copied().filter(is_open).collect();
     let evidence = Evidence { model: checker.model, culprit, states, core: &places, open };
-    let argument = explain(checker.history, &evidence);
+    let argument = explain(checker.history, object, &evidence);
     Contradiction { core: places, argument }
 }
 

@@ -5,7 +5,7 @@ mod kv;
 use std::borrow::Cow;
 use std::collections::HashSet;
 
-use checker_base::history::{History, View};
+use checker_base::history::{History, Object, View};
 use checker_base::models::Model;
 use checker_base::text::{describe, describe_operation, describe_process};
 
@@ -30,11 +30,11 @@ pub(super) struct Evidence<'a> {
 }
 
 /// Explains why the culprit's result fits no state that the object may have been in.
-pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
+pub(super) fn explain(history: &History, object: &Object<'_>, evidence: &Evidence<'_>) -> Argument {
     let view = |place: &u32| history.view(*place as usize);
     let Evidence { model, states, open, .. } = evidence;
     let culprit = view(&evidence.culprit);
-    let reason = if *model == Model::Kv { kv::reason(history, culprit) } else { None };
+    let reason = if *model == Model::Kv { kv::reason(history, object, culprit) } else { None };
     let core: Vec<_> = evidence.core.iter().map(view).collect();
     let texts = if *model == Model::Kv { kv::possible_texts(&core, culprit) } else { None };
     let open: Vec<_> = open.iter().map(view).filter(|open| *open != culprit).collect();
@@ -50,7 +50,7 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
 
     let kind = match &reason {
         Some(reason) => reason.kind.into(),
-        None => kind(history, *model, culprit),
+        None => kind(history, object, *model, culprit),
     };
     let named = reason.into_iter().flat_map(|reason| reason.named);
     let shown = shown(&core, culprit).into_iter().chain(named);
@@ -59,9 +59,14 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
 }
 
 /// Names the violation, as far as the model reveals more than that the result is impossible.
-fn kind(history: &History, model: Model, culprit: View<'_>) -> Cow<'static, str> {
+fn kind(
+    history: &History,
+    object: &Object<'_>,
+    model: Model,
+    culprit: View<'_>,
+) -> Cow<'static, str> {
     match (model, culprit.value().as_i64()) {
-        (Model::Counter, Some(sum)) => SumBounds::of(history, culprit).kind(sum.into()),
+        (Model::Counter, Some(sum)) => SumBounds::of(history, object, culprit).kind(sum.into()),
         _ => IMPOSSIBLE.into(),
     }
 }

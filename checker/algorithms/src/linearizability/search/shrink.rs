@@ -6,14 +6,13 @@
 //! all other operations. None of those that are left can observe the difference. Operations that
 //! complete after the end count as *info*, because they may take effect later.
 
-use std::cell::Cell;
 use std::collections::HashMap;
 
 use checker_base::history::{NEVER, ValueId};
 use checker_base::models::specification::SequentialSpecification;
 
 use super::super::budget::Budget;
-use super::super::delta_debugging::{Core, minimize, try_recent};
+use super::super::delta_debugging::{Core, Reducer};
 use super::calls::{Call, Calls, specification};
 use super::passes::{SearchResult, search};
 
@@ -35,9 +34,10 @@ pub(super) fn shrink<S: SequentialSpecification>(
     let completed = |place: &u32| whole.calls[*place as usize].completed;
     witnesses.retain(|place| completed(place) <= end);
     witnesses.sort_unstable_by_key(|place| std::cmp::Reverse(completed(place)));
-    let probe = |witnesses| shrinker.probe(witnesses);
-    match try_recent(&witnesses, probe).or_else(|| probe(witnesses)) {
-        Some(core) => minimize(core, probe).part,
+    let mut reducer = Reducer::until(budget.deadline, |witnesses| shrinker.probe(witnesses))
+        .with_attempts(PROBES_MAX);
+    match reducer.try_recent(&witnesses).or_else(|| reducer.attempt(witnesses)) {
+        Some(core) => reducer.minimize(core).part,
         None => whole.only(cut(whole.calls.iter(), end)),
     }
 }
@@ -57,7 +57,6 @@ struct Shrinker<'a, S: SequentialSpecification> {
     /// For each value, the operations that can only be left out together.
     groups: HashMap<ValueId, Vec<u32>>,
     budget: Budget,
-    probes_left: Cell<usize>,
 }
 
 fn groups<S: SequentialSpecification>(whole: &Calls<S>) -> HashMap<ValueId, Vec<u32>> {
@@ -72,15 +71,11 @@ fn groups<S: SequentialSpecification>(whole: &Calls<S>) -> HashMap<ValueId, Vec<
 
 impl<'a, S: SequentialSpecification> Shrinker<'a, S> {
     fn new(whole: &'a Calls<S>, budget: Budget) -> Self {
-        Self { whole, groups: groups(whole), budget, probes_left: PROBES_MAX.into() }
+        Self { whole, groups: groups(whole), budget }
     }
 
-    /// Returns the part around these witnesses if it is not linearizable. Uses up one probe.
+    /// Returns the part around these witnesses if it is not linearizable.
     fn probe(&self, witnesses: Vec<u32>) -> Option<Core<Calls<S>>> {
-        if witnesses.is_empty() || self.probes_left.get() == 0 {
-            return None;
-        }
-        self.probes_left.set(self.probes_left.get() - 1);
         let calls = self.whole.only(self.closed(&witnesses));
         let stuck =
             matches!(search(&calls, &self.budget, false), Ok(SearchResult::NotLinearizable { .. }));

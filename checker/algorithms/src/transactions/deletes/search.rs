@@ -10,7 +10,7 @@ use checker_base::history::{Outcome, ValueId};
 use rustc_hash::FxHashSet;
 
 use super::sources::{Sources, Write};
-use crate::linearizability::{Core, minimize};
+use crate::linearizability::{Core, Reducer};
 use crate::transactions::consistency::Consistency::{self, *};
 use crate::transactions::levels::{Assumed, Contradiction, Source};
 use crate::transactions::micro::{Action, Micro, Transactions};
@@ -383,7 +383,8 @@ impl Solver<'_> {
             Some(Core { witnesses, part: cases })
         };
         let all = Core { witnesses: members, part: vec![] };
-        let core = minimize(all, |rest| refute(rest, consistency));
+        let core =
+            Reducer::until(self.budget.deadline, |rest| refute(rest, consistency)).minimize(all);
         let mut weaker = ISOLATED.into_iter().filter(|model| consistency.is_at_least(*model));
         let refuted = |model| Some((model, refute(core.witnesses.clone(), model)?));
         let mildest = weaker.find_map(refuted).or_else(|| refuted(consistency));

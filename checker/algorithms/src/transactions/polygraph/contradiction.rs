@@ -9,7 +9,7 @@ use super::schedule::Schedule;
 use super::solver::{Solution, Solver};
 use super::topology::{Cause, Edge};
 use super::{Budget, Isolation, LimitReached};
-use crate::linearizability::{Core, minimize};
+use crate::linearizability::{Core, Reducer};
 use crate::transactions::anomaly::Order;
 use crate::transactions::levels::{Assumed, Contradiction};
 use crate::transactions::micro::{Action, Transactions};
@@ -70,15 +70,13 @@ fn impossible(
 
 /// Removes every transaction without which the others are still impossible.
 fn reduced(accesses: Accesses, isolation: Isolation, limits: Budget) -> Accesses {
-    let steps = std::cell::Cell::new(0);
+    let mut steps = 0;
     let smaller = |rest: Vec<u32>| {
-        let mut taken = steps.get();
-        let witnesses = impossible(&accesses, &rest, isolation, limits, &mut taken);
-        steps.set(taken);
+        let witnesses = impossible(&accesses, &rest, isolation, limits, &mut steps);
         Some(Core { witnesses: witnesses?, part: () })
     };
     let all = Core { witnesses: (0..accesses.len() as u32).collect(), part: () };
-    accesses.only(&minimize(all, smaller).witnesses)
+    accesses.only(&Reducer::until(limits.deadline, smaller).minimize(all).witnesses)
 }
 
 /// Splits the orders of writes into cases until each has a cycle.

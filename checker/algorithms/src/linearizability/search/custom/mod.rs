@@ -8,27 +8,26 @@ mod state_sets;
 #[cfg(test)]
 mod tests;
 
-use std::cell::Cell;
 use std::collections::HashMap;
 
 use checker_base::history::Object;
 use checker_base::history::{self, Exchanges, History, NEVER};
 use checker_base::specification::{Approximation, ObjectConsistency, Specification};
 use checker_base::text::name;
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashSet};
 
 use self::explain::{Evidence, explain};
 use self::state_sets::{Context, Ending, Kind, Possible, StateSets, Step};
 use super::super::budget::{Budget, Exhausted};
 use super::super::decision::{Decision, Refutation};
-use super::super::delta_debugging::{Core, minimize, try_recent};
+use super::super::delta_debugging::{Core, Reducer};
 use super::calls::{Call, Calls};
 use super::passes::{SearchResult, search};
 
 /// Cores with more operations are not made smaller, because each attempt searches all of them.
 const SHRUNK_MAX: usize = 1_000;
 /// The most attempts to make a core smaller, and the most steps of each.
-const PROBES_MAX: u32 = 30;
+const PROBES_MAX: usize = 30;
 const STEPS_PER_PROBE: u64 = 100_000;
 
 /// The most other operations that are suspected of a violation.
@@ -291,6 +290,7 @@ fn core<S: Specification + ?Sized>(
     let done = readers.iter().filter(is_done).map(|call| call.operation);
     let witnesses: Vec<_> = done.rev().collect();
     let part = |witnesses: &[u32]| {
+        let witnesses = FxHashSet::from_iter(witnesses);
         let kept = readers.iter().filter(|call| witnesses.contains(&call.operation));
         let mut calls: Vec<_> = changes.iter().chain(kept).copied().collect();
         calls.sort_unstable_by_key(|call| call.invoked);
@@ -298,10 +298,9 @@ fn core<S: Specification + ?Sized>(
     };
 
     let is_too_large = changes.len() + witnesses.len() > SHRUNK_MAX;
-    let probes = Cell::new(if is_too_large { 0 } else { PROBES_MAX });
+    let probes = if is_too_large { 0 } else { PROBES_MAX };
     let budget = budget.with_steps(STEPS_PER_PROBE);
     let impossible = |witnesses: Vec<u32>| {
-        probes.set(probes.get().checked_sub(1)?);
         let cut = part(&witnesses).into_iter().map(|call| {
             if call.completed <= end { call } else { Call { completed: NEVER, ..call } }
         });
@@ -312,9 +311,10 @@ fn core<S: Specification + ?Sized>(
         if is_stuck && is_complete { Some(Core { witnesses, part: () }) } else { None }
     };
 
-    let least = impossible(vec![]).or_else(|| {
-        let few = try_recent(&witnesses, impossible)?;
-        Some(minimize(few, impossible))
+    let mut reducer = Reducer::until(budget.deadline, impossible).with_attempts(probes);
+    let least = reducer.attempt(vec![]).or_else(|| {
+        let few = reducer.try_recent(&witnesses)?;
+        Some(reducer.minimize(few))
     });
     let witnesses = least.map_or(witnesses, |core| core.witnesses);
     part(&witnesses).into_iter().map(|call| call.operation).collect()

@@ -3,8 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use checker_base::history::{History, Outcome, View};
+use checker_base::history::{History, Object, Outcome, View};
 use checker_base::text::{counted, describe, describe_value};
+
+use crate::linearizability::argument::views;
 
 /// Why a `get` cannot have returned its text.
 pub(super) struct Reason<'a> {
@@ -20,9 +22,12 @@ pub(super) struct Reason<'a> {
 const WORK_MAX: usize = 100_000_000;
 
 /// Finds a reason that takes no more than two operations. Returns nothing if there is none.
-pub(super) fn reason<'a>(history: &'a History, culprit: View<'a>) -> Option<Reason<'a>> {
-    let same_key = |view: &View<'_>| view.operation().key == culprit.operation().key;
-    let operations: Vec<_> = history.views().filter(same_key).collect();
+pub(super) fn reason<'a>(
+    history: &'a History,
+    object: &Object<'_>,
+    culprit: View<'a>,
+) -> Option<Reason<'a>> {
+    let operations: Vec<_> = views(history, object).collect();
     let seen = text(culprit);
     if culprit.f() != "get" || operations.len().saturating_mul(seen.len()) > WORK_MAX {
         return None;

@@ -10,10 +10,13 @@ use nix::sys::time::TimeValLike;
 use serde::{Deserialize, Serialize};
 
 use crate::cases::Case;
+use crate::measure::{Checker, measure};
+use crate::measured::Measured;
 
-/// The head of the table. The ratio is the time of the new build divided by that of the old one.
+/// The head of the table. Each ratio is the CPU time of the new build divided by that of the other.
 pub const HEAD: &str = "| history | verdict | s | CPU s | peak MB | old verdict | old s \
-                        | old CPU s | old peak MB | ratio |";
+                        | old CPU s | old peak MB | ratio | porcupine-rs CPU s \
+                        | porcupine-rs peak MB | ratio |";
 
 /// The kernel kills a command after so many seconds of CPU time.
 const CPU_SECONDS_MAX: u64 = 120;
@@ -49,6 +52,15 @@ pub fn time_in_turn(
     Ok(best)
 }
 
+/// Measures the peer from file to verdict, in its own process. Returns the best of each number.
+pub fn time_peer(case: &Case, path: &Path, runs: usize) -> Measured {
+    let first = measure(Checker::Peer, case, path, 1);
+    if runs == 1 || !first.is_decided() || first.check > REPEATED_SECONDS_MAX {
+        return first;
+    }
+    first.best_of(measure(Checker::Peer, case, path, runs - 1))
+}
+
 /// Runs a command as the only child of this process, so that the usage of all children is its own.
 pub fn time_here(program: &Path, arguments: &[String]) -> Result<Timing, Box<dyn Error>> {
     setrlimit(Resource::RLIMIT_CPU, CPU_SECONDS_MAX, CPU_SECONDS_MAX)?;
@@ -67,14 +79,22 @@ pub fn time_here(program: &Path, arguments: &[String]) -> Result<Timing, Box<dyn
 }
 
 /// Formats the row of a case.
-pub fn row(case: &Case, [new, old]: &[Timing; 2]) -> String {
+pub fn row(case: &Case, [new, old]: &[Timing; 2], peer: Option<&Measured>) -> String {
     let cells = |Timing { verdict, seconds, cpu_seconds, peak_bytes }: &Timing| {
         let verdict = case.marked(verdict);
         let megabytes = *peak_bytes as f64 / 1e6;
         format!("{verdict} | {seconds:.3} | {cpu_seconds:.3} | {megabytes:.0}")
     };
-    let ratio = new.seconds / old.seconds;
-    format!("| {} | {} | {} | {ratio:.2} |", case.name, cells(new), cells(old))
+    let peer = match peer {
+        Some(peer) if peer.is_decided() => {
+            let megabytes = peer.peak_bytes as f64 / 1e6;
+            format!("{:.3} | {megabytes:.0} | {:.2}", peer.cpu, new.cpu_seconds / peer.cpu)
+        }
+        Some(peer) => format!("{} | |", peer.verdict),
+        None => "| |".into(),
+    };
+    let ratio = new.cpu_seconds / old.cpu_seconds;
+    format!("| {} | {} | {} | {ratio:.2} | {peer} |", case.name, cells(new), cells(old))
 }
 
 fn time(build: &Path, case: &Case, path: &Path) -> Result<Timing, Box<dyn Error>> {

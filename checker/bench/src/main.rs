@@ -56,7 +56,7 @@ enum Command {
         #[arg(long)]
         no_peer: bool,
     },
-    /// Time `faultline check FILE` of two builds in turn, and print the table
+    /// Time `faultline check FILE` of two builds in turn, and the peer, and print the table
     #[command(name = "command")]
     Compare {
         /// The `faultline` of this build
@@ -68,6 +68,9 @@ enum Command {
         /// Runs per build and file; the fastest is reported
         #[arg(long, default_value_t = 3)]
         runs: usize,
+        /// Leave the peer out
+        #[arg(long)]
+        no_peer: bool,
     },
     /// Measure 1, 2, 4 and 8 million operations and draw the cost as SVG
     Scale {
@@ -116,7 +119,9 @@ fn main() -> Result<()> {
     let all = || Command::Table { names: vec![], runs: 3, no_peer: false };
     match Arguments::parse().command.unwrap_or_else(all) {
         Command::Table { names, runs, no_peer } => table(&names, runs, !no_peer),
-        Command::Compare { new, old, names, runs } => compare([&new, &old], &names, runs),
+        Command::Compare { new, old, names, runs, no_peer } => {
+            compare([&new, &old], &names, runs, !no_peer)
+        }
         Command::Time { program, arguments } => {
             Ok(serde_json::to_writer(io::stdout(), &command::time_here(&program, &arguments)?)?)
         }
@@ -161,13 +166,15 @@ fn table(names: &[String], runs: usize, with_peer: bool) -> Result<()> {
     Ok(())
 }
 
-fn compare(builds: [&Path; 2], names: &[String], runs: usize) -> Result<()> {
+fn compare(builds: [&Path; 2], names: &[String], runs: usize, with_peer: bool) -> Result<()> {
     let directory = tempfile::tempdir()?;
-    println!("{}\n{}|", command::HEAD, "|---".repeat(10));
+    println!("{}\n{}|", command::HEAD, "|---".repeat(13));
     for case in Case::chosen(names) {
         let path = directory.path().join(format!("{}.jsonl", case.name));
         generate(case, case.load.operations, &path)?;
-        println!("{}", command::row(case, &command::time_in_turn(builds, case, &path, runs)?));
+        let timings = command::time_in_turn(builds, case, &path, runs)?;
+        let peer = (with_peer && case.has_peer()).then(|| command::time_peer(case, &path, runs));
+        println!("{}", command::row(case, &timings, peer.as_ref()));
         std::fs::remove_file(&path)?;
     }
     Ok(())
@@ -186,9 +193,7 @@ fn row(case: &Case, ours: &Measured, peer: Option<&Measured>) -> String {
     let met = took.map_or("", |(target, took)| if took <= target { " met" } else { " missed" });
     let (peer, ratio) = match peer {
         None => (String::new(), String::new()),
-        Some(peer) if peer.check == 0.0 || peer.verdict.contains("over") => {
-            (peer.verdict.clone(), String::new())
-        }
+        Some(peer) if !peer.is_decided() => (peer.verdict.clone(), String::new()),
         Some(peer) => (format!("{:.3}", peer.check), ratio(peer.check, ours.check)),
     };
     format!(
@@ -224,7 +229,7 @@ fn stream() -> Result<()> {
         let mut best = f64::MAX;
         let mut live = 0;
         for _ in 0..3 {
-            let mut checker = online::Registers::new();
+            let mut checker = online::Registers::default();
             let began = Instant::now();
             for (number, event) in events.iter().enumerate() {
                 if checker.push(event)?.is_some() {

@@ -25,6 +25,11 @@ impl Measured {
         Self { verdict: why.into(), ..Self::default() }
     }
 
+    /// Whether the checker reached a verdict.
+    pub fn is_decided(&self) -> bool {
+        matches!(self.verdict.as_str(), "valid" | "invalid")
+    }
+
     /// Combines two measurements by the best of each number.
     pub fn best_of(self, other: Self) -> Self {
         Self {

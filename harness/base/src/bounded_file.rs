@@ -1,43 +1,23 @@
 //! Reads small text files that another user may have written.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::Path;
 
 pub use checker_base::bounded_file::{MIB, RECORDED_MIB_MAX, read_bytes};
+use checker_base::encoding::decode_to_string;
 
 /// Reads a regular file of at most `mib_max` MiB as text: UTF-8, or UTF-16 with a byte order mark,
 /// as Windows saves it. The mark is dropped.
 ///
 /// Devices and FIFOs are refused: they may have no end, or no writer.
 pub fn read_text(path: &Path, mib_max: u64) -> io::Result<String> {
-    decode(read_bytes(path, mib_max)?)
-        .map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
+    decode_to_string(&read_bytes(path, mib_max)?)
 }
 
-/// Decodes text by its byte order mark.
-fn decode(bytes: Vec<u8>) -> Result<String, String> {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let (units, rest) = bytes[2..].as_chunks();
-        let text = String::from_utf16(&units.iter().copied().map(unit).collect::<Vec<_>>());
-        match text {
-            Ok(text) if rest.is_empty() => Ok(text),
-            _ => Err("damaged UTF-16 text".to_string()),
-        }
-    };
-    match bytes.as_slice() {
-        [0xff, 0xfe, ..] => return utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => return utf16(u16::from_be_bytes),
-        _ => {}
-    }
-    let mut text = String::from_utf8(bytes).map_err(|error| {
-        let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        format!("line {line} is not UTF-8 text; save the file as UTF-8")
-    })?;
-    if text.starts_with('\u{feff}') {
-        text.drain(..'\u{feff}'.len_utf8());
-    }
-    Ok(text)
+/// Reads a file that the user cannot save again, such as a log or a file of an image. Bytes that
+/// are not UTF-8 become U+FFFD.
+pub fn read_lossy(path: &Path, mib_max: u64) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&read_bytes(path, mib_max)?).into_owned())
 }
 
 #[cfg(test)]
@@ -58,6 +38,7 @@ mod tests {
         assert!(refusal(&path).starts_with("larger than the limit of 1 MiB"), "{}", refusal(&path));
         std::fs::write(&path, b"a\n\xe9").unwrap();
         assert_eq!(refusal(&path), "line 2 is not UTF-8 text; save the file as UTF-8");
+        assert_eq!(read_lossy(&path, 1).unwrap(), "a\n\u{fffd}");
     }
 
     #[test]
@@ -81,19 +62,14 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_is_dropped() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("file");
-        std::fs::write(&path, "\u{feff}a\u{feff}").unwrap();
-        assert_eq!(read_text(&path, 1).unwrap(), "a\u{feff}");
-    }
-
-    #[test]
-    fn utf_16_is_read_by_its_byte_order_mark() {
-        let units: Vec<u16> = "\u{feff}é 🦀".encode_utf16().collect();
-        let bytes = |order: fn(u16) -> [u8; 2]| units.iter().copied().flat_map(order).collect();
-        assert_eq!(decode(bytes(u16::to_le_bytes)).unwrap(), "é 🦀");
-        assert_eq!(decode(bytes(u16::to_be_bytes)).unwrap(), "é 🦀");
-        assert!(decode(b"\xff\xfea".into()).is_err());
+    fn byte_order_mark_decides_the_encoding_and_is_dropped() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let marked = "\u{feff}é 🦀";
+        let little = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let big = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [Vec::from(marked), little, big] {
+            std::fs::write(file.path(), bytes).unwrap();
+            assert_eq!(read_text(file.path(), 1).unwrap(), "é 🦀");
+        }
     }
 }

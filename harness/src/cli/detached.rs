@@ -15,7 +15,7 @@ use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use checker::verdict::ExitCode;
-use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_lossy};
 use faultline_base::console::{err, log_errors_to};
 use faultline_base::lock::Lock;
 use faultline_os::ledger::ProcessIdentity;
@@ -121,7 +121,7 @@ pub(super) fn await_exit(run: &Path) {
 
 /// Prints what the harness of a run has written in the background.
 pub(super) fn show_messages(run: &Path) {
-    let log = read_text(&run.join(LOG), RECORDED_MIB_MAX).unwrap_or_default();
+    let log = read_lossy(&run.join(LOG), RECORDED_MIB_MAX).unwrap_or_default();
     log.lines().for_each(|line| err!("{line}"));
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use faultline_base::bounded_file::read_text;
+use faultline_base::bounded_file::read_lossy;
 
 use super::paths::on_host;
 use crate::processes::User;
@@ -22,9 +22,8 @@ impl Account {
     /// Finds `user` or `user:group`, each a name or a number, in an unpacked image.
     pub fn find(image: &Path, wanted: &str) -> anyhow::Result<Self> {
         let read = |name: &str| match on_host(image, name)? {
-            path if path.is_file() => {
-                read_text(&path, MIB_MAX).with_context(|| format!("cannot read the image's {name}"))
-            }
+            path if path.is_file() => read_lossy(&path, MIB_MAX)
+                .with_context(|| format!("cannot read the image's {name}")),
             _ => Ok(String::new()),
         };
         Self::parse(&read("/etc/passwd")?, &read("/etc/group")?, wanted)

@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_lossy};
 use faultline_base::lock::Lock;
 
 use super::identity::{ProcessIdentity, RunMark, place};
@@ -178,7 +178,7 @@ impl Entries {
     /// Reads the ledger of a run. Returns None if it was not even begun.
     fn read(run: &Path) -> anyhow::Result<Option<Self>> {
         let file = run.join(FILE);
-        let text = read_text(&file, RECORDED_MIB_MAX)
+        let text = read_lossy(&file, RECORDED_MIB_MAX)
             .with_context(|| format!("cannot read {}", file.display()))?;
         // Ignore an incomplete last line. The harness was killed while writing it, so it never did
         // what the line announces.

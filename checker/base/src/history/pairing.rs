@@ -96,6 +96,7 @@ impl Pairing {
         Ok(position)
     }
 
+    #[inline]
     fn begin(&mut self, event: &ClientEvent, position: u32) -> Result<u32, String> {
         let process = event.process;
         match self.processes.get(process) {
@@ -122,6 +123,7 @@ impl Pairing {
         Ok(place)
     }
 
+    #[inline]
     fn complete(&mut self, event: &ClientEvent, position: u32) -> Result<u32, String> {
         let process = event.process;
         let ProcessState::Busy(place) = self.processes.get(process) else {
@@ -189,6 +191,7 @@ struct ProcessStates {
 const SMALL: u32 = 1 << 22;
 
 impl ProcessStates {
+    #[inline]
     fn get(&self, process: u32) -> ProcessState {
         let slot = if process < SMALL {
             self.small.get(process as usize)
@@ -198,6 +201,7 @@ impl ProcessStates {
         slot.copied().unwrap_or(ProcessState::Idle)
     }
 
+    #[inline]
     fn set(&mut self, process: u32, slot: ProcessState) {
         if process >= SMALL {
             self.large.insert(process, slot);

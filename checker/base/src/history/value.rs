@@ -346,6 +346,7 @@ pub(super) struct RenumberedValues {
 }
 
 impl RenumberedValues {
+    #[inline]
     pub(super) fn id(&self, id: ValueId) -> ValueId {
         match id.0 & KIND {
             SCALAR => self.scalars[(id.0 & !KIND) as usize],

@@ -225,6 +225,7 @@ fn short_word(text: &[u8]) -> u64 {
 }
 
 /// Repeats a byte in all places of a word.
+#[inline(always)]
 const fn each(byte: u8) -> u64 {
     u64::from_le_bytes([byte; 8])
 }
@@ -293,9 +294,14 @@ impl<'a> Cursor<'a> {
         Some(())
     }
 
-    #[inline]
-    fn skip(&mut self, text: &[u8]) -> Option<()> {
-        self.rest = self.rest.strip_prefix(text)?;
+    /// Reads these bytes. Their number is a constant, so that they are compared without a call.
+    #[inline(always)]
+    fn skip<const N: usize>(&mut self, text: &[u8; N]) -> Option<()> {
+        let (first, rest) = self.rest.split_first_chunk()?;
+        if *first != *text {
+            return None;
+        }
+        self.rest = rest;
         Some(())
     }
 
@@ -324,21 +330,24 @@ impl<'a> Cursor<'a> {
             }
         }
         let (text, rest) = self.rest.split_at(length);
-        self.rest = rest.strip_prefix(b"\"")?;
+        self.rest = rest;
+        self.skip(b"\"")?;
         self.skip_blanks();
         Some(text)
     }
 
     #[inline(always)]
     fn event_type(&mut self) -> Option<EventType> {
-        let (event_type, rest) = match self.rest {
-            [b'"', b'o', b'k', b'"', rest @ ..] => (EventType::Ok, rest),
-            text if text.starts_with(b"\"invoke\"") => (EventType::Invoke, &text[8..]),
-            text if text.starts_with(b"\"fail\"") => (EventType::Fail, &text[6..]),
-            text if text.starts_with(b"\"info\"") => (EventType::Info, &text[6..]),
-            _ => return None,
+        let event_type = if self.skip(b"\"invoke\"").is_some() {
+            EventType::Invoke
+        } else if self.skip(b"\"ok\"").is_some() {
+            EventType::Ok
+        } else if self.skip(b"\"fail\"").is_some() {
+            EventType::Fail
+        } else {
+            self.skip(b"\"info\"")?;
+            EventType::Info
         };
-        self.rest = rest;
         self.skip_blanks();
         Some(event_type)
     }
@@ -368,8 +377,8 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline(always)]
-    fn literal(&mut self, text: &[u8], value: ValueId) -> Option<ValueId> {
-        self.rest = self.rest.strip_prefix(text)?;
+    fn literal<const N: usize>(&mut self, text: &[u8; N], value: ValueId) -> Option<ValueId> {
+        self.skip(text)?;
         self.skip_blanks();
         Some(value)
     }

@@ -218,8 +218,7 @@ impl Degradation<'_> {
         })
     }
 
-    /// Reads why the harness stopped its clients. Runs of releases up to 2852b448 stopped them by
-    /// another rule, and keep their result that way.
+    /// Reads why the harness stopped its clients.
     fn end_of_last_wait(&self, scope: Scope, host: &Host) -> Option<Finding> {
         let (time, throughput) = Throughput::of(self.history)?;
         let (text, outcome) = match throughput {

@@ -45,8 +45,7 @@ struct Digest<'a> {
     applied: Option<u64>,
     digest: Cow<'a, str>,
     time: u64,
-    /// Whether it is recorded again while it stays the same. Version 2852b448 recorded only
-    /// changes.
+    /// Whether it is recorded again while it stays the same, and not only when it changes.
     is_periodic: bool,
 }
 

@@ -40,7 +40,7 @@ pub enum Throughput {
 pub enum Counted {
     #[default]
     Operations,
-    /// Only releases up to 2852b448 write this.
+    /// The harness does not write this.
     Writes,
 }
 

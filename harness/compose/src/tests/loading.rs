@@ -131,7 +131,7 @@ fn malformed_files_are_reported_with_the_cause() {
         ("", "the file is empty"),
         ("- a", "expected a mapping"),
         ("services: {}", "there are no `services`"),
-        ("services:\n  a: [\n", "line 3"),
+        ("services:\n  a: [\n", "line 2"),
         ("services: { a: 1 }", "service `a`: expected a mapping"),
         ("services: { a: {} }", "`image` is missing"),
         ("services: { a b: { image: i } }", "a name may have"),
@@ -185,8 +185,8 @@ fn small_files_that_expand_without_end_are_refused() {
     for error in [error(&aliases, &[]), error("a: b", &env), error(&including(0), &files)] {
         assert!(error.contains("expand to more than 32 MiB"), "{error}");
     }
-    let chain = (1..200).map(|level| format!("x-{level}: &a [*a]\n"));
-    for deep in ["- ".repeat(100_000), format!("x-0: &a x\n{}", String::from_iter(chain))] {
+    let chain = (1..200).map(|level| format!("x-{level}: &a{level} [*a{}]\n", level - 1));
+    for deep in ["- ".repeat(100_000), format!("x-0: &a0 x\n{}", String::from_iter(chain))] {
         assert!(error(&deep, &[]).contains("nested more than 128 deep"));
     }
     assert!(error(&"[ #]\n ".repeat(100_000), &[]).contains("recursion limit exceeded"));

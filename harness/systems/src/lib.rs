@@ -5,6 +5,7 @@
 //! system with a system file. [`load`] reads a workload with the system that it names.
 
 mod client;
+pub mod http;
 mod launch;
 pub mod load;
 pub mod maelstrom;

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;
 
-use faultline_http::HttpRequest;
 use faultline_spec::template::{Expression, Scope, Template};
 use faultline_spec::yaml::schema;
 use regex::{Regex, RegexBuilder};
@@ -15,6 +14,7 @@ use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 use serde_json::json;
 
 use super::response;
+use crate::http::HttpRequest;
 
 /// A request to a system. A mapping with one of the keys `http`, `command`, `exec` and `tcp`.
 #[derive(Clone, Debug)]

@@ -3,9 +3,6 @@
 
 use std::time::Duration;
 
-use faultline_http::NoResponse::{Disconnected, NotSent, TimedOut};
-use faultline_http::{self as http, HttpClient, within};
-pub(crate) use faultline_http::{NoResponse, RESPONSE_BYTES_MAX, Received};
 use faultline_os::container::ENTER_FAILED;
 pub(super) use faultline_spec::template::NODE_ADDRESS;
 use faultline_spec::template::{Scope, arguments};
@@ -15,6 +12,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::program::{Launcher, Running};
 use super::request::{Request, TcpRequest, port};
+use crate::http::NoResponse::{Disconnected, NotSent, TimedOut};
+use crate::http::{self as http, HttpClient, within};
+pub(crate) use crate::http::{NoResponse, RESPONSE_BYTES_MAX, Received};
 use crate::transcript::{self, Part};
 
 /// How often a poll is repeated if its unframed response has changed.

@@ -11,7 +11,6 @@ mod resp;
 use async_trait::async_trait;
 use bytes::BytesMut;
 use checker::history::EventType;
-use faultline_http::{Tls, TlsSpec};
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
 use faultline_spec::template::{Scope, Template, arguments};
 use schemars::JsonSchema;
@@ -27,6 +26,7 @@ use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::wire::Wire;
 use crate::Outcome;
+use crate::http::{Tls, TlsSpec};
 use crate::transcript::{self, Part};
 
 /// How clients use Redis.

@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 
 use bytes::BytesMut;
 use faultline_base::calls;
-use faultline_http::{Connector, Tls};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
 use super::super::requester::RESPONSE_BYTES_MAX;
+use crate::http::{Connector, Tls};
 
 /// A connection, and what was received over it and not yet parsed.
 #[derive(Debug)]

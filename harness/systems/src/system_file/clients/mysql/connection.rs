@@ -3,7 +3,6 @@
 use std::fmt::Display;
 
 use bytes::BytesMut;
-use faultline_http::Tls;
 use mysql_common::constants::{CapabilityFlags, Command, StatusFlags};
 use mysql_common::io::ParseBuf;
 use mysql_common::packets::{
@@ -12,9 +11,9 @@ use mysql_common::packets::{
 use mysql_common::proto::codec::PacketCodec;
 
 use super::super::super::requester::RESPONSE_BYTES_MAX;
-use super::super::sql::note_result;
-use super::super::sql::{Failure, Row};
+use super::super::sql::{Failure, Row, note_result};
 use super::super::wire::Wire;
+use crate::http::Tls;
 use crate::transcript::{self, Part};
 
 /// What the client can do. Without `CLIENT_FOUND_ROWS`, only rows that change are counted.

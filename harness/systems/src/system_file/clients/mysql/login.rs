@@ -1,6 +1,5 @@
 //! The handshake and authentication of MySQL.
 
-use faultline_http::Tls;
 use mysql_common::auth::plugins::{AuthProc, ChallengeResponsePlugin, Context, Response};
 use mysql_common::constants::CapabilityFlags;
 use mysql_common::io::ParseBuf;
@@ -10,6 +9,7 @@ use mysql_common::proto::MySerialize;
 use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::Failure;
 use super::connection::{CAPABILITIES, Connection, OK, malformed};
+use crate::http::Tls;
 
 /// The first bytes of packets: data for the current plugin, and a change to another.
 const MORE_DATA: u8 = 0x01;

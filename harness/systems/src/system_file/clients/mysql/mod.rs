@@ -15,7 +15,6 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use checker::history::EventType;
-use faultline_http::{Tls, TlsSpec};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
 use faultline_spec::workload::ObjectKind;
@@ -31,6 +30,7 @@ use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::{self, Done, Failure, Transaction};
 use crate::Outcome;
+use crate::http::{Tls, TlsSpec};
 
 /// How clients use MySQL or MariaDB.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]

@@ -5,14 +5,13 @@
 
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator;
-use faultline_http::Tls;
 use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Header, Message};
 use postgres_protocol::message::frontend;
 
 use super::super::super::requester::RESPONSE_BYTES_MAX;
-use super::super::sql::note_result;
-use super::super::sql::{Failure, Row};
+use super::super::sql::{Failure, Row, note_result};
 use super::super::wire::Wire;
+use crate::http::Tls;
 use crate::transcript::{self, Part};
 
 /// A connection on which one query at a time is in progress.

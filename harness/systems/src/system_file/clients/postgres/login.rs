@@ -1,6 +1,5 @@
 //! The startup and authentication of PostgreSQL.
 
-use faultline_http::Tls;
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
 use postgres_protocol::message::backend::Message;
@@ -8,6 +7,7 @@ use postgres_protocol::message::frontend;
 
 use super::super::sql::Failure;
 use super::connection::Connection;
+use crate::http::Tls;
 
 pub(super) struct Account {
     pub(super) user: String,

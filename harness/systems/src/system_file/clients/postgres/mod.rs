@@ -12,7 +12,6 @@ mod login;
 
 use async_trait::async_trait;
 use checker::history::EventType;
-use faultline_http::{Tls, TlsSpec};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
 use faultline_spec::workload::ObjectKind;
@@ -30,6 +29,7 @@ use super::session::Session;
 use super::sql::Done::{self, Forbidden, Returned};
 use super::sql::{self, Failure, Transaction};
 use crate::Outcome;
+use crate::http::{Tls, TlsSpec};
 
 /// How clients use PostgreSQL.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]

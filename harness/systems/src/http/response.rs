@@ -1,7 +1,7 @@
 //! What can come of a request, also of one by a command or over bare TCP.
 
-use checker_base::history::Cause;
-use faultline_template::Scope;
+use checker::history::Cause;
+use faultline_spec::template::Scope;
 use serde_json::Value;
 use thiserror::Error;
 use tokio::time::{Instant, timeout_at};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use faultline_base::bounded_file::read_bytes;
-use faultline_template::{NODE_ADDRESS, Scope, Template};
+use faultline_spec::template::{NODE_ADDRESS, Scope, Template};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;

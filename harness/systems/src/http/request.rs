@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use faultline_template::{JsonTemplate, Template};
+use faultline_spec::template::{JsonTemplate, Template};
 use hyper::Method;
 use schemars::JsonSchema;
 use serde::de::Error;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use faultline_base::calls;
-use faultline_template::{Scope, Template};
+use faultline_spec::template::{Scope, Template};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::TrySendError;

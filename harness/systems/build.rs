@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const SOURCE: &str = "src/system_file/suite/voidstar.c";
+const SOURCE: &str = "src/system_file/nodes/sdk/voidstar.c";
 
 fn main() {
     println!("cargo:rerun-if-changed={SOURCE}");

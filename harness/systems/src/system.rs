@@ -14,7 +14,7 @@ use faultline_os::spawner::Placement;
 use super::client::Client;
 use super::launch::{Launch, NodeStart, Program, RestartPolicy};
 use super::status::{Members, StateDigest, Status};
-use super::system_file::fault_commands::FaultCommands;
+use super::system_file::FaultCommands;
 use super::system_file::suite::InstalledSuite;
 use super::system_file::{Runbook, Sampler, SystemFromFile};
 

@@ -49,7 +49,7 @@ const ALLOWED: [(&str, &[&str]); 6] = [
             "run/src/run/inputs.rs",
             "src/cli/new/mod.rs",
             "src/cli/stored_run.rs",
-            "systems/src/system_file/companions.rs",
+            "systems/src/system_file/nodes/companions/mod.rs",
         ],
     ),
     (
@@ -57,11 +57,11 @@ const ALLOWED: [(&str, &[&str]); 6] = [
         &[
             "image/",
             "os/",
-            "systems/src/system_file/hosts.rs",
-            "systems/src/system_file/installation.rs",
-            "systems/src/system_file/programs.rs",
+            "systems/src/system_file/nodes/hosts.rs",
+            "systems/src/system_file/nodes/installation.rs",
+            "systems/src/system_file/nodes/programs.rs",
             "systems/src/system_file/suite/data.rs",
-            "systems/src/system_file/suite/sdk.rs",
+            "systems/src/system_file/nodes/sdk/mod.rs",
         ],
     ),
     (
@@ -72,7 +72,7 @@ const ALLOWED: [(&str, &[&str]); 6] = [
             "net/src/protocols/wire_trace.rs",
             "run/src/run/prepared.rs",
             "run/src/simulation/cluster.rs",
-            "systems/src/system_file/secrets/sealed.rs",
+            "systems/src/system_file/file/secrets/sealed.rs",
         ],
     ),
     ("it collects the output of another `faultline`", &["search/src/runner/process.rs"]),

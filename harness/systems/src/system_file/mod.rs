@@ -1,40 +1,22 @@
 //! Systems that a system file describes.
+//!
+//! Each module uses only those above it in this list. [`SystemFromFile`] joins them, and
+//! [`doctor`] tries it.
+//!
+//! * [`mod@file`] has the data of all sections.
+//! * `nodes` installs and starts the nodes, and sends them requests.
+//! * [`clients`] performs operations.
+//! * `operator` sets a cluster up, and changes it.
+//! * `probes` observes it.
+//! * [`suite`] starts the user's own tests.
 
 pub mod clients;
-mod companions;
-mod container;
-mod crash_message;
 pub mod doctor;
-pub mod fault_commands;
 pub mod file;
-mod hooks;
-mod host_network;
-mod hosts;
-mod images;
-mod installation;
-mod invariants;
-mod keep;
-mod key_leaders;
-mod log_matches;
-mod members;
-mod monitor;
 mod nodes;
-mod output;
-mod own_keys;
-mod program;
-mod programs;
-mod readiness;
-mod request;
-mod requester;
-mod response;
-mod runbook;
-mod secrets;
-mod shared;
-mod site;
-mod steps;
+mod operator;
+mod probes;
 pub mod suite;
-mod topology;
-mod transfer;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -47,49 +29,46 @@ use faultline_net::{Links, MessageLinks};
 use faultline_os::spawner::Placement;
 use faultline_spec::workload::{ObjectKind, SystemSection};
 
-pub use self::clients::{ClientContext, ClientSpec};
-pub use self::companions::{Omission, Omissions, StoredCompanions, command_inputs, is_private};
-pub use self::crash_message::CrashMessage;
-pub use self::fault_commands::{Begun, FaultCommands, HookRun};
-use self::file::{Leadership, SystemFile};
-pub use self::hooks::CommandHook;
-use self::hooks::Hook;
-use self::host_network::HostNetwork;
-pub use self::hosts::LeaderName;
-pub use self::images::image_digests;
-use self::installation::data_directory;
-pub use self::invariants::Sampler;
-use self::key_leaders::KeyLeaders;
-use self::monitor::SystemFileMonitor;
-use self::nodes::Nodes;
+pub use self::clients::ClientContext;
+use self::clients::own_keys::OwnKeys;
+pub use self::file::clients::ClientSpec;
+pub use self::file::hooks::CommandHook;
+use self::file::hooks::Hook;
+use self::file::request::Request;
+pub use self::file::secrets::{Secret, sealed};
+use self::file::{Leadership, SystemFile, keep};
+pub use self::nodes::companions::{
+    Omission, Omissions, StoredCompanions, command_inputs, is_private,
+};
+use self::nodes::host_network::HostNetwork;
+pub use self::nodes::hosts::LeaderName;
+pub use self::nodes::images::image_digests;
+use self::nodes::installation::data_directory;
+pub use self::nodes::program::Launcher;
+pub(crate) use self::nodes::program::find_program;
 pub use self::nodes::program_of;
-use self::output::Output;
-use self::own_keys::OwnKeys;
-pub use self::program::Launcher;
-pub(crate) use self::program::find_program;
-use self::readiness::{Readiness, probe_timeout};
-use self::request::Request;
-use self::requester::{NoResponse, Requester};
-pub use self::runbook::Runbook;
-pub use self::secrets::{Secret, sealed};
+use self::nodes::requester::{Requester, default_timeout};
+use self::nodes::{Nodes, keys};
+pub use self::operator::fault_commands::{Begun, FaultCommands, HookRun};
+pub use self::operator::runbook::Runbook;
+pub use self::probes::crash_message::CrashMessage;
+pub use self::probes::invariants::Sampler;
+use self::probes::key_leaders::KeyLeaders;
+use self::probes::monitor::SystemFileMonitor;
+use self::probes::output::Output;
+use self::probes::readiness::{Readiness, probe_timeout};
 use self::suite::InstalledSuite;
 use super::{
     Client, HookFailure, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System,
 };
 use crate::SetupError;
+use crate::http::NoResponse;
 use crate::launch::{Program, RestartPolicy};
 
-/// How long a node may take to respond to a request of the harness.
-const RESPONSE_LIMIT: Duration = Duration::from_secs(1);
-/// How long a command may take to report whether a node is ready. On a busy host, programs need
-/// seconds to start.
-const READY_COMMAND_LIMIT: Duration = Duration::from_secs(10);
 /// How long a hook may take.
 const HOOK_LIMIT: Duration = Duration::from_secs(10);
 /// How long to wait for a restarted node. Other faults wait meanwhile.
 const RESTART_LIMIT: Duration = Duration::from_secs(1);
-/// The pause between two readiness probes.
-const READY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The system that a system file describes.
 #[derive(Debug)]
@@ -155,7 +134,7 @@ impl SystemFromFile {
         };
         let runbook = file.recover.as_ref().map(|rules| Runbook::new(rules, &nodes));
         let is_prepared = setup.is_prepared;
-        let own_keys = own_keys::ending_of(setup);
+        let own_keys = keys::ending_of(setup);
         let readiness = Readiness::new(file.clone(), nodes.clone(), output.clone());
         let file = file.clone();
         let client = client.cloned();
@@ -187,6 +166,16 @@ impl SystemFromFile {
     /// Returns the host name `leader`, unless the run has no host names, or a node has that one.
     pub fn leader_name(&self) -> Option<LeaderName> {
         self.nodes.leader_name()
+    }
+
+    /// Asks the leader to make another node its successor. Returns the response as evidence.
+    pub async fn transfer(&self, leader: &str, successor: &str) -> Result<String, HookFailure> {
+        let Some(transfer) = &self.file.transfer else {
+            return Err(HookFailure::NotApplied("the system file has no `transfer`".into()));
+        };
+        let scopes = &self.context.scopes;
+        let scope = scopes[leader].clone().with("successor", scopes[successor].value("node"));
+        transfer.send(&self.context.launcher, scope).await
     }
 
     fn client_of(&self, kind: ObjectKind, spec: &ClientSpec, number: usize) -> Box<dyn Client> {
@@ -442,14 +431,5 @@ impl System for SystemFromFile {
 
     fn messages(&self) -> Option<&Arc<MessageLinks>> {
         self.messages.as_ref()
-    }
-}
-
-/// Returns how long a probe may take if the system file sets no `timeout`.
-fn default_timeout(request: &Request) -> Duration {
-    if matches!(request, Request::Command(_) | Request::Exec(_)) {
-        READY_COMMAND_LIMIT
-    } else {
-        RESPONSE_LIMIT
     }
 }

@@ -9,7 +9,7 @@ use clap::ValueEnum;
 use faultline_spec::plan::Operation;
 use faultline_spec::workload::ObjectKind;
 
-use crate::system_file::clients::template_names;
+use crate::system_file::file::clients::names::template_names;
 
 /// The name of the adapter, which stands beside the system file.
 pub const ADAPTER_FILE: &str = "adapter.py";

@@ -9,7 +9,7 @@ use faultline_spec::yaml::{Diagnostic, Segment, suggest};
 
 use super::Validation;
 use super::support::unreadable;
-use crate::system_file::clients::ClientSpec;
+use crate::system_file::ClientSpec;
 use crate::system_file::file::SystemFile;
 
 /// What consumers do with offsets, by the names in histories.

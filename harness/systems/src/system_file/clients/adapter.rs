@@ -11,19 +11,18 @@ use checker::history::{ADAPTER_IS_STARTING, Cause};
 use faultline_base::run_directory::logs::LogWriter;
 use faultline_base::sanitize::shortened;
 use faultline_spec::plan::Operation;
-use faultline_spec::template::{Scope, Template, arguments};
-use schemars::JsonSchema;
-use serde::Deserialize;
+use faultline_spec::template::{NODE_ADDRESS, Scope};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::super::program::Running;
-use super::super::requester::{NODE_ADDRESS, RESPONSE_BYTES_MAX};
 use super::ClientContext;
 use super::bodies::{classify, request};
+use crate::http::RESPONSE_BYTES_MAX;
+use crate::system_file::file::clients::adapter::AdapterSpec;
+use crate::system_file::nodes::program::Running;
 use crate::transcript::{self, Part};
 use crate::{Client, Outcome};
 
@@ -36,28 +35,6 @@ const LOG_BYTES_MAX: u64 = 1024 * 1024;
 const START_LIMIT: Duration = Duration::from_secs(30);
 /// How much of the output of an adapter an error quotes.
 const QUOTED_MAX: usize = 200;
-
-/// The command of a client adapter.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct AdapterSpec {
-    pub(super) program: Template,
-    #[serde(default)]
-    arguments: Vec<Template>,
-    /// Whether the adapter's library finds the right node for each request. A client then starts
-    /// one adapter for all nodes, instead of one for each.
-    #[serde(default)]
-    pub(super) all_nodes: bool,
-}
-
-impl AdapterSpec {
-    /// Returns the program and its arguments.
-    pub(super) fn command(&self, scope: &Scope) -> Result<Vec<String>, String> {
-        let mut command = vec![self.program.render(scope)?];
-        command.extend(arguments(&self.arguments, scope)?);
-        Ok(command)
-    }
-}
 
 /// A client process with one adapter for each node or for all, started at first use.
 pub(super) struct AdapterClient {

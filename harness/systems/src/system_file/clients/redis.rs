@@ -12,70 +12,19 @@ use async_trait::async_trait;
 use bytes::BytesMut;
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
-use faultline_spec::template::{Scope, Template, arguments};
-use schemars::JsonSchema;
-use serde::Deserialize;
+use faultline_spec::template::Scope;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
 pub(super) use self::redirects::RedisClient;
 use self::resp::{Command, Parser, Reply};
-use super::super::request::port;
-use super::super::requester::NODE_ADDRESS;
 use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::wire::Wire;
 use crate::Outcome;
-use crate::http::{Tls, TlsSpec};
+use crate::http::Tls;
+use crate::system_file::file::clients::redis::RedisSpec;
 use crate::transcript::{self, Part};
-
-/// How clients use Redis.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RedisSpec {
-    /// Default 6379.
-    port: Option<Template>,
-    /// How many replicas must have a change before it counts as done (`WAIT`).
-    wait: Option<Template>,
-    /// The ACL user. Default: the default user.
-    user: Option<Template>,
-    /// Default empty, for a server without authentication.
-    password: Option<Template>,
-    tls: Option<Box<TlsSpec>>,
-}
-
-const DEFAULT_PORT: u16 = 6379;
-
-impl RedisSpec {
-    pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
-        self.port.as_ref().map_or(Ok(DEFAULT_PORT), |template| port(template, scope))
-    }
-
-    pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
-        self.settings(scope)?;
-        self.login(scope)?;
-        Tls::to_node(self.tls.as_deref(), scope).map(drop)
-    }
-
-    /// Returns the command that authenticates a connection, if it needs one.
-    fn login(&self, scope: &Scope) -> Result<Option<Command>, String> {
-        let user = arguments(self.user.as_slice(), scope)?;
-        let password = arguments(self.password.as_slice(), scope)?.concat();
-        let is_needed = !user.is_empty() || !password.is_empty();
-        Ok(is_needed.then(|| Command::new("AUTH").args(user).arg(password)))
-    }
-
-    /// Returns the address of a node, and for how many replicas to wait.
-    fn settings(&self, scope: &Scope) -> Result<(String, u32), String> {
-        let render = |template: &Option<Template>, default: &str| {
-            template.as_ref().map_or_else(|| Ok(default.to_string()), |text| text.render(scope))
-        };
-        let address = format!("{}:{}", NODE_ADDRESS.render(scope)?, self.port(scope)?);
-        let wait = render(&self.wait, "0")?;
-        let wait = wait.parse().map_err(|_| format!("`wait: {wait}` is not a whole number"))?;
-        Ok((address, wait))
-    }
-}
 
 /// Errors that Redis returns before it does anything. A script gets them at its first write only.
 const REFUSALS: [&str; 14] = [
@@ -157,7 +106,7 @@ impl Session for RedisSession {
         }
         let mut session = Self { wire, wait, is_asking: false };
         let Some(login) = spec.login(scope)? else { return Ok(session) };
-        match session.call(&login).await? {
+        match session.call(&Command::new("AUTH").args(login)).await? {
             Reply::Okay => Ok(session),
             Reply::Error(error) => Err(format!("AUTH: {error}")),
             other => Err(format!("AUTH: an unexpected reply: {other:?}")),

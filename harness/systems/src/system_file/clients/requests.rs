@@ -9,61 +9,22 @@ use async_trait::async_trait;
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Operation};
 use faultline_spec::template::{Expression, Scope};
-use faultline_spec::workload::ObjectKind;
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::super::request::Asked;
-use super::super::requester::{Received, Requester, try_request};
-use super::response::{forbidden, returns_value, succeeded, with_operation};
+use super::ClientContext;
+use super::response::{forbidden, succeeded};
 use super::unframed::{self, BODY, ValueBounds};
-use super::{ClientContext, Operations, asked};
+use crate::http::Received;
+use crate::system_file::file::clients::names::with_operation;
+use crate::system_file::file::clients::rules::{RevisionRead, Rules};
+use crate::system_file::file::clients::{Operations, asked};
+use crate::system_file::file::request::Asked;
+use crate::system_file::nodes::requester::Requester;
 use crate::transcript::{self, Part, note_rule};
 use crate::{Client, Outcome};
 
-/// How to interpret a response. The first matching rule applies. If none matches, the outcome is
-/// *info*.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Rules {
-    /// The operation took effect.
-    ok: Expression,
-    /// The result of the operation.
-    value: Option<Expression>,
-    /// For the `read` of a register: the revision of the value, which a later `cas` can use.
-    revision: Option<Expression>,
-    /// The state of the object forbids it: a cas found another value, a lock is held.
-    mismatch: Option<Expression>,
-    /// The operation did not take effect, and never will.
-    fail: Option<Expression>,
-    /// The error message to record if the operation did not succeed.
-    error: Option<Expression>,
-}
-
 impl Rules {
-    /// Whether the rules say what the operation returned.
-    pub(super) fn reports_value(&self) -> bool {
-        self.value.is_some()
-    }
-
-    pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
-        let has_cas = kind.has_action(|action| matches!(action, Action::Cas { .. }));
-        let is_register_read = operation == "read" && has_cas;
-        if self.revision.is_some() && !is_register_read {
-            return Err(format!(
-                "`{operation}` cannot return a `revision`: only the `read` of a `register` can"
-            ));
-        }
-        // The file of a custom object says which of its operations have results.
-        if !kind.is_custom() && returns_value(kind, operation) && !self.reports_value() {
-            Err(format!("`{operation}` needs `value`, its result"))
-        } else {
-            Ok(())
-        }
-    }
-
     /// Whether the outcome depends on the body of the response.
     fn needs_body(&self) -> bool {
         let rules = [&self.value, &self.revision, &self.mismatch, &self.fail];
@@ -182,47 +143,7 @@ fn matches(key: &str, rule: Option<&Expression>, response: &Scope) -> bool {
     true
 }
 
-/// Returns the names for the request of an example, with a made-up revision where it has one.
-pub(super) fn example_scope(operations: &Operations, scope: &Scope, example: &Operation) -> Scope {
-    let scope = with_operation(scope, example);
-    match RevisionRead::before(example, operations) {
-        Some(_) => scope.with("revision", 1),
-        None => scope,
-    }
-}
-
-/// Fills in the request of an example, to find errors. None if it has no request.
-pub(super) fn try_example(
-    operations: &Operations,
-    scope: &Scope,
-    example: &Operation,
-) -> Option<Result<(), String>> {
-    let request = &operations.get(example.f())?.request;
-    // Such a cas would always succeed, and cause a false positive.
-    if RevisionRead::before(example, operations).is_some_and(|read| read.expected.is_some())
-        && try_request(request, &with_operation(scope, example)).is_ok()
-    {
-        return Some(Err("`read` has a `revision`, and `cas` never uses `{{ revision }}`".into()));
-    }
-    Some(try_request(request, &example_scope(operations, scope, example)))
-}
-
-/// The read that begins a `cas` in a system that compares revisions, not values.
-struct RevisionRead<'a> {
-    cas: &'a Operation,
-    expected: Option<i64>,
-    read: &'a Asked<Rules>,
-    revision: &'a Expression,
-}
-
-impl<'a> RevisionRead<'a> {
-    /// Returns none if the operation needs no revision.
-    fn before(cas: &'a Operation, operations: &'a Operations) -> Option<Self> {
-        let Action::Cas { old: expected, .. } = cas.action else { return None };
-        let read = operations.get("read")?;
-        Some(Self { cas, expected, read, revision: read.rules.revision.as_ref()? })
-    }
-
+impl RevisionRead<'_> {
     /// Returns the revision of the expected value, and whether that value may be truncated.
     /// Otherwise the `cas` has failed, as it is not sent.
     async fn perform(

@@ -353,11 +353,6 @@ impl<'a, D: Dialect> Transaction<'a, D> {
     }
 }
 
-/// Whether an action rules out its kind for SQL databases.
-pub(super) fn lacks(action: &Action) -> bool {
-    matches!(action, Action::Lease(_) | Action::Echo(_))
-}
-
 /// Whether the transactions of a kind read lists, and not registers.
 pub(super) fn has_lists(kind: ObjectKind) -> bool {
     kind.has_action(|action| {

@@ -9,8 +9,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
-use super::super::requester::RESPONSE_BYTES_MAX;
-use crate::http::{Connector, Tls};
+use crate::http::{Connector, RESPONSE_BYTES_MAX, Tls};
 
 /// A connection, and what was received over it and not yet parsed.
 #[derive(Debug)]

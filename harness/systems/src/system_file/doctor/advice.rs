@@ -12,8 +12,8 @@ use serde_json::Value;
 use super::Surprise;
 use super::operations::Attempt;
 use super::script::{Expected, WRITTEN};
-use crate::system_file::ClientSpec;
-use crate::system_file::response::is_error;
+use crate::system_file::file::clients::ClientSpec;
+use crate::system_file::file::response::is_error;
 
 const VALUE_FORMS: &str = "`value` must give an integer for a register or a counter, a list of \
     them for a set, [delivery, value] for `receive`, and none for a missing key. \

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::advice::{self, Adviser};
 use super::script::{Expected, Subject, Trial};
 use super::{Doctor, ELECTION_PATIENCE, PATIENCE, PAUSE, Surprise, TIMEOUT};
-use crate::system_file::ClientSpec;
+use crate::system_file::file::clients::ClientSpec;
 use crate::transcript::Transcript;
 use crate::{Client, Outcome};
 

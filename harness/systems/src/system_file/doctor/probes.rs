@@ -4,10 +4,10 @@ use faultline_spec::template::Expression;
 use tokio::time::{Instant, sleep};
 
 use super::{Doctor, ELECTION_PATIENCE, PATIENCE, PAUSE, Surprise, TIMEOUT};
+use crate::system_file::file::request::{Asked, Request};
 use crate::system_file::file::{LeaderRules, Leadership};
-use crate::system_file::invariants::{SampleResult, try_sample};
-use crate::system_file::request::{Asked, Request};
-use crate::system_file::requester::asked;
+use crate::system_file::nodes::requester::asked;
+use crate::system_file::probes::invariants::{SampleResult, try_sample};
 use crate::transcript::{Part, Transcript};
 use crate::{Status, System};
 

@@ -8,9 +8,9 @@ use faultline_spec::template::{Expression, Scope};
 use faultline_spec::workload::{Layout, ObjectKind};
 use serde_json::{Value, json};
 
-use super::super::requester::try_request;
-use super::super::{Secret, keep, topology};
-use super::{Asked, ExistingNode, Leadership, ReadyRules, Request, SystemFile};
+use super::request::try_request;
+use super::secrets::Secret;
+use super::{Asked, ExistingNode, Leadership, ReadyRules, Request, SystemFile, keep, topology};
 
 /// Returns what is wrong, with the path of the key that it stands under.
 pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {

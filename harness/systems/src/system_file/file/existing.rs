@@ -9,8 +9,8 @@ use schemars::json_schema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::super::hooks::{CommandHook, Hook};
-use super::super::request::Request;
+use super::hooks::{CommandHook, Hook};
+use super::request::Request;
 use super::{Leadership, SystemFile};
 
 /// The longest name of a node.

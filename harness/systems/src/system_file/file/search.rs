@@ -9,8 +9,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::request::Pattern;
 use super::{ClientSpec, Request, SystemFile};
-use crate::system_file::request::Pattern;
 
 /// What `faultline search` may vary, and what it must omit.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]

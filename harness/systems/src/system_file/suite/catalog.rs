@@ -8,7 +8,8 @@ use faultline_base::sanitize::secrets::masked;
 use faultline_spec::template::Template;
 use faultline_spec::workload::Suite;
 
-use super::template::{Files, Prefix};
+use super::template::Prefix;
+use crate::system_file::nodes::files::Files;
 
 /// The most characters in the name of a listed command.
 const NAME_MAX: usize = 60;

@@ -1,10 +1,7 @@
 //! The user's own tests: which commands a run has, how each one starts, and their SDK records.
 
 mod catalog;
-mod collector;
 mod data;
-mod records;
-mod sdk;
 mod template;
 
 use std::collections::BTreeMap;
@@ -23,14 +20,14 @@ use netns::Namespace;
 pub use self::catalog::Command;
 use self::catalog::Origin;
 pub use self::data::{Data, DataCopy, Listing};
-pub use self::sdk::Sdk;
-pub(super) use self::template::Files;
 pub use self::template::Prefix;
+use super::file::secrets::fill_in_references;
+use super::file::setup::select;
 use super::nodes::Nodes;
-use super::program::{Launcher, find_program};
-use super::secrets::fill_in_references;
-use super::site::Site;
-use super::steps::select;
+use super::nodes::files::Files;
+use super::nodes::program::{Launcher, find_program};
+use super::nodes::sdk::{Sdk, records};
+use super::nodes::site::Site;
 use crate::{Program, Setup};
 
 /// Where an image sees the directory of the suite, and a template of the host.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use faultline_os::container::{Bind, resolve};
+use crate::system_file::nodes::files::Files;
 
 /// When a command runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,13 +56,6 @@ impl Prefix {
 /// The names of the commands of each template, by its directory.
 pub(super) type Templates = BTreeMap<PathBuf, Vec<(Prefix, String)>>;
 
-/// The files that a process sees: those of the host, or an image with its mounts.
-#[derive(Debug, Default)]
-pub(in super::super) struct Files {
-    pub(in super::super) image: Option<PathBuf>,
-    pub(in super::super) binds: Vec<Bind>,
-}
-
 impl Files {
     /// Returns the template that a directory is, or else those that it contains.
     pub(super) fn templates(&self, directory: &Path) -> Result<Templates, String> {
@@ -78,20 +71,6 @@ impl Files {
         };
         let found = candidates.into_iter().filter(is_template);
         found.map(|path| Ok((path.clone(), self.commands(&path)?))).collect()
-    }
-
-    /// Returns the path under which the harness finds a file.
-    pub(super) fn on_host(&self, path: &Path) -> PathBuf {
-        let Some(image) = &self.image else { return path.into() };
-        let resolved = resolve(image, path).unwrap_or_else(|_| path.into());
-        let mounted = self.binds.iter().filter_map(|bind| {
-            let rest =
-                path.strip_prefix(&bind.target).or_else(|_| resolved.strip_prefix(&bind.target));
-            Some((&bind.target, PathBuf::from_iter(bind.source.iter().chain(rest.ok()?))))
-        });
-        let in_image = || image.join(resolved.strip_prefix("/").unwrap_or(&resolved));
-        // Of nested mounts, the innermost has the greatest target, and hides the others.
-        mounted.max().map_or_else(in_image, |(_, source)| source)
     }
 
     /// Lists the commands of a template. Fails if a file looks like a command but would never run.
@@ -141,6 +120,8 @@ impl Files {
 #[cfg(test)]
 mod tests {
     use std::fs;
+
+    use faultline_os::container::Bind;
 
     use super::*;
 

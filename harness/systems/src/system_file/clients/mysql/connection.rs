@@ -10,10 +10,9 @@ use mysql_common::packets::{
 };
 use mysql_common::proto::codec::PacketCodec;
 
-use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::{Failure, Row, note_result};
 use super::super::wire::Wire;
-use crate::http::Tls;
+use crate::http::{RESPONSE_BYTES_MAX, Tls};
 use crate::transcript::{self, Part};
 
 /// What the client can do. Without `CLIENT_FOUND_ROWS`, only rows that change are counted.

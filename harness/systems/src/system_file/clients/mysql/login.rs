@@ -6,10 +6,10 @@ use mysql_common::io::ParseBuf;
 use mysql_common::packets::{AuthPlugin, AuthSwitchRequest, HandshakePacket, HandshakeResponse};
 use mysql_common::proto::MySerialize;
 
-use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::Failure;
 use super::connection::{CAPABILITIES, Connection, OK, malformed};
-use crate::http::Tls;
+use crate::http::RESPONSE_BYTES_MAX;
+use crate::system_file::file::clients::mysql::Account;
 
 /// The first bytes of packets: data for the current plugin, and a change to another.
 const MORE_DATA: u8 = 0x01;
@@ -18,12 +18,6 @@ const SWITCH: u8 = 0xfe;
 const ROUNDS_MAX: usize = 4;
 /// The request for TLS is the beginning of the response to the greeting, up to the user name.
 const TLS_REQUEST_BYTES: usize = 32;
-
-pub(super) struct Account {
-    pub(super) user: String,
-    pub(super) password: String,
-    pub(super) tls: Option<Tls>,
-}
 
 /// An authentication by one plugin.
 struct Exchange<'a> {

@@ -16,56 +16,17 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use checker::history::EventType;
 use faultline_spec::plan::Operation;
-use faultline_spec::template::{Scope, Template, arguments};
+use faultline_spec::template::{NODE_ADDRESS, Scope};
 use faultline_spec::workload::ObjectKind;
-use schemars::JsonSchema;
-use serde::Deserialize;
 use tokio::time::Instant;
 
 use self::connection::Connection;
-use self::login::{Account, log_in};
-use super::super::request::port;
-use super::super::requester::NODE_ADDRESS;
+use self::login::log_in;
 use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::{self, Done, Failure, Transaction};
 use crate::Outcome;
-use crate::http::{Tls, TlsSpec};
-
-/// How clients use MySQL or MariaDB.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct MysqlSpec {
-    /// Default 3306.
-    port: Option<Template>,
-    /// `read-uncommitted`, `read-committed`, `repeatable-read` or `serializable`.
-    isolation: Template,
-    /// Default `root`.
-    user: Option<Template>,
-    /// Default empty.
-    password: Option<Template>,
-    tls: Option<TlsSpec>,
-    /// Default `faultline`. It is created if it is missing.
-    database: Option<Template>,
-    /// Statements for each new connection, such as `SET wsrep_sync_wait = 1`.
-    #[serde(default)]
-    session: Vec<Template>,
-}
-
-/// A [`MysqlSpec`] with its values filled in.
-struct Settings {
-    port: u16,
-    /// In SQL.
-    isolation: String,
-    account: Account,
-    database: String,
-    session: Vec<String>,
-}
-
-const DEFAULT_PORT: u16 = 3306;
-
-const ISOLATION_LEVELS: [&str; 4] =
-    ["read-uncommitted", "read-committed", "repeatable-read", "serializable"];
+use crate::system_file::file::clients::mysql::{MysqlSpec, Settings};
 
 /// Without these modes, a server would truncate values, use an engine without transactions, and
 /// read the backslashes in keys as escapes.
@@ -75,36 +36,6 @@ const MODES: &str = "set autocommit = 0, \
 /// The only error of COMMIT after which the connection is kept. Not even this one guarantees a
 /// rollback: Galera also reports it for a transaction that its peers commit during a partition.
 const DEADLOCK: &str = "1213";
-
-impl MysqlSpec {
-    pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
-        self.port.as_ref().map_or(Ok(DEFAULT_PORT), |template| port(template, scope))
-    }
-
-    pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
-        self.settings(scope).map(drop)
-    }
-
-    fn settings(&self, scope: &Scope) -> Result<Settings, String> {
-        let render_or = |template: &Option<Template>, default: &str| {
-            template.as_ref().map_or_else(|| Ok(default.into()), |template| template.render(scope))
-        };
-        let isolation = self.isolation.render(scope)?;
-        if !ISOLATION_LEVELS.contains(&isolation.as_str()) {
-            let levels = ISOLATION_LEVELS.join(", ");
-            return Err(format!("`isolation: {isolation}` is not one of {levels}"));
-        }
-        let user = render_or(&self.user, "root")?;
-        let password = render_or(&self.password, "")?;
-        Ok(Settings {
-            port: self.port(scope)?,
-            isolation: isolation.replace('-', " "),
-            account: Account { user, password, tls: Tls::to_node(self.tls.as_ref(), scope)? },
-            database: render_or(&self.database, "faultline")?,
-            session: arguments(&self.session, scope)?,
-        })
-    }
-}
 
 /// A connection to MySQL that has no open transaction between operations.
 pub(super) struct MysqlSession {

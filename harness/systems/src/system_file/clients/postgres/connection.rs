@@ -8,10 +8,9 @@ use fallible_iterator::FallibleIterator;
 use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Header, Message};
 use postgres_protocol::message::frontend;
 
-use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::{Failure, Row, note_result};
 use super::super::wire::Wire;
-use crate::http::Tls;
+use crate::http::{RESPONSE_BYTES_MAX, Tls};
 use crate::transcript::{self, Part};
 
 /// A connection on which one query at a time is in progress.

@@ -7,14 +7,7 @@ use postgres_protocol::message::frontend;
 
 use super::super::sql::Failure;
 use super::connection::Connection;
-use crate::http::Tls;
-
-pub(super) struct Account {
-    pub(super) user: String,
-    pub(super) password: String,
-    pub(super) database: String,
-    pub(super) tls: Option<Tls>,
-}
+use crate::system_file::file::clients::postgres::Account;
 
 /// Connects and logs in.
 pub(super) async fn log_in(address: &str, account: &Account) -> Result<Connection, Failure> {

@@ -13,80 +13,19 @@ mod login;
 use async_trait::async_trait;
 use checker::history::EventType;
 use faultline_spec::plan::Operation;
-use faultline_spec::template::{Scope, Template, arguments};
+use faultline_spec::template::{NODE_ADDRESS, Scope};
 use faultline_spec::workload::ObjectKind;
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
 use self::connection::{Connection, Response};
-use self::login::{Account, log_in};
-use super::super::request::port;
-use super::super::requester::NODE_ADDRESS;
+use self::login::log_in;
 use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::Done::{self, Forbidden, Returned};
 use super::sql::{self, Failure, Transaction};
 use crate::Outcome;
-use crate::http::{Tls, TlsSpec};
-
-/// How clients use PostgreSQL.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PostgresSpec {
-    /// Default 5432.
-    port: Option<Template>,
-    isolation: Template,
-    #[serde(default = "postgres")]
-    user: Template,
-    #[serde(default = "postgres")]
-    database: Template,
-    /// Default empty, for a server that trusts its clients.
-    password: Option<Template>,
-    tls: Option<Box<TlsSpec>>,
-}
-
-const DEFAULT_PORT: u16 = 5432;
-
-/// Returns the default name of the user and of the database.
-fn postgres() -> Template {
-    Template::parse("postgres").expect("a plain text")
-}
-
-impl PostgresSpec {
-    pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
-        self.port.as_ref().map_or(Ok(DEFAULT_PORT), |template| port(template, scope))
-    }
-
-    pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
-        self.port(scope)?;
-        self.isolation(scope)?;
-        self.account(scope).map(drop)
-    }
-
-    fn account(&self, scope: &Scope) -> Result<Account, String> {
-        Ok(Account {
-            user: self.user.render(scope)?,
-            password: arguments(self.password.as_slice(), scope)?.concat(),
-            database: self.database.render(scope)?,
-            tls: Tls::to_node(self.tls.as_deref(), scope)?,
-        })
-    }
-
-    /// Returns the isolation level in SQL.
-    fn isolation(&self, scope: &Scope) -> Result<&'static str, String> {
-        match self.isolation.render(scope)?.as_str() {
-            "read-committed" => Ok("read committed"),
-            "repeatable-read" => Ok("repeatable read"),
-            "serializable" => Ok("serializable"),
-            other => Err(format!(
-                "`isolation: {other}` is not one of read-committed, repeatable-read, \
-                 serializable"
-            )),
-        }
-    }
-}
+use crate::system_file::file::clients::postgres::PostgresSpec;
 
 /// Creates the tables if they are missing. The advisory lock serializes clients that start at once.
 const TABLES: &str = "begin; select pg_advisory_xact_lock(11); \

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use faultline_spec::plan::Operation;
+use faultline_spec::template::NODE_ADDRESS;
 use tokio::time::Instant;
 
 use super::super::ClientContext;
@@ -33,7 +34,7 @@ impl RedisClient {
     /// Returns the node at `host:port`. An empty host is that of the node that redirects.
     fn node_at(&self, endpoint: &str, from: &str) -> Option<String> {
         let (host, port) = endpoint.rsplit_once(':')?;
-        let own = super::NODE_ADDRESS.render(&self.context.scopes[from]).ok()?;
+        let own = NODE_ADDRESS.render(&self.context.scopes[from]).ok()?;
         let mut nodes = self.context.nodes_at(if host.is_empty() { &own } else { host });
         let port = port.parse().ok()?;
         nodes.find(|(_, scope)| self.spec.port(scope) == Ok(port)).map(|(node, _)| node.clone())

@@ -1,7 +1,7 @@
 //! The heads of requests, and responses that end with their connection.
 
 use super::*;
-use crate::system_file::requester::Requester;
+use crate::system_file::nodes::requester::Requester;
 
 const PLAIN: &str = "
 read:

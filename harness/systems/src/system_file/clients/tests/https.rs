@@ -1,6 +1,7 @@
 //! Mistakes in the settings of TLS and authentication.
 
 use super::*;
+use crate::system_file::file::request::try_request;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn server_without_tls_gets_no_request() {
@@ -20,9 +21,9 @@ fn settings_that_would_have_no_effect_are_errors() {
         ("url: 'http://a', auth: { user: a }, headers: { authorization: b }", "either `auth` or"),
     ] {
         let request = serde_yaml::from_str(&format!("http: {{ {keys} }}"));
-        let tried = request.map_err(|error| error.to_string()).and_then(|request| {
-            super::super::super::requester::try_request(&request, &Scope::default())
-        });
+        let tried = request
+            .map_err(|error| error.to_string())
+            .and_then(|request| try_request(&request, &Scope::default()));
         assert!(tried.as_ref().is_err_and(|error| error.contains(expected)), "{keys}: {tried:?}");
     }
 }

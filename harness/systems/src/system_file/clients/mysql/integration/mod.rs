@@ -14,6 +14,7 @@ use super::super::tests::integration::real_server::{Certificate, RealServer};
 use super::super::tests::integration::sql::expect_every_operation;
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
+use crate::system_file::file::clients::mysql::Account;
 
 /// Holds back every COMMIT, but no other statement.
 const BLOCK_COMMITS: [&str; 2] = ["backup stage start", "backup stage block_commit"];

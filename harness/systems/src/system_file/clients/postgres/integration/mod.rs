@@ -12,6 +12,7 @@ use super::super::tests::integration::real_server::{Certificate, RealServer};
 use super::super::tests::integration::sql::expect_every_operation;
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
+use crate::system_file::file::clients::postgres::Account;
 
 fn client(port: u16, kind: ObjectKind, isolation: &str) -> Bed {
     let yaml = format!("postgres: {{ port: '{{{{ with.port }}}}', isolation: {isolation} }}");

@@ -12,13 +12,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use faultline_spec::shipped::BuiltIn;
-use faultline_spec::template::{Template, arguments};
+use faultline_spec::template::{NODE_ADDRESS, Template, arguments};
 use test_support::{installed, own_address, skip_without};
 
 use super::real_server::RealServer;
 use super::*;
 use crate::system_file::file::SystemFile;
-use crate::system_file::requester::{NODE_ADDRESS, Requester};
+use crate::system_file::nodes::requester::Requester;
 
 /// Nodes of a built-in system, each with an address of its own.
 struct Lab {

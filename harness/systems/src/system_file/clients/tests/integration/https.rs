@@ -8,7 +8,7 @@ use test_support::installed;
 
 use super::real_server::{RealServer, free_port};
 use super::*;
-use crate::system_file::requester::Requester;
+use crate::system_file::nodes::requester::Requester;
 
 /// The certificate of the server has a name and no address. `stranger` signs its own.
 const CERTIFICATES: &str = "

@@ -11,7 +11,7 @@ use faultline_os::processes::User;
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 use test_support::{installed, skip_without};
 
-use crate::system_file::program::find_program;
+use crate::system_file::nodes::program::find_program;
 
 /// A running server. Killed when dropped.
 pub(crate) struct RealServer {

@@ -11,10 +11,10 @@ use super::super::built_in::{address, scopes};
 use super::super::real_server::RealServer;
 use super::*;
 use crate::system_file::file::SystemFile;
-use crate::system_file::monitor::SystemFileMonitor;
-use crate::system_file::output::Output;
-use crate::system_file::request::Request;
-use crate::system_file::requester::Requester;
+use crate::system_file::file::request::Request;
+use crate::system_file::nodes::requester::Requester;
+use crate::system_file::probes::monitor::SystemFileMonitor;
+use crate::system_file::probes::output::Output;
 use crate::{MemberChange, Monitor};
 
 pub(super) struct Cluster {

@@ -1,0 +1,9 @@
+//! Asks the nodes about their state, and reads what they print.
+
+pub(super) mod crash_message;
+pub(super) mod invariants;
+pub(super) mod key_leaders;
+mod log_matches;
+pub(super) mod monitor;
+pub(super) mod output;
+pub(super) mod readiness;

@@ -1,7 +1,6 @@
 //! Follows one failure through the nights, and decides when it has gone.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
 use super::night::{Night, Occurrences, RunSet, Workload};
 use super::{Failure, Status};
@@ -94,7 +93,7 @@ impl<'a> Track<'a> {
             last: last.map_or(self.first, |(night, _)| night).tested.clone(),
             passes: self.workloads.values().map(|tally| tally.passed.len() as u64).sum(),
             command: example.map(|(_, it)| it.command.clone()).unwrap_or_default(),
-            run: run.map(|run| relative(&run, &tonight.directory)),
+            run: run.and_then(|run| pathdiff::diff_paths(run, &tonight.directory)),
         }
     }
 
@@ -124,11 +123,4 @@ impl Tally {
 
 fn count<'a>(occurrences: impl Iterator<Item = &'a Occurrences>) -> u64 {
     RunSet::from_iter(occurrences.flat_map(|it| it.runs.iter().copied())).len() as u64
-}
-
-/// Returns a path as seen from a directory. Both are canonical.
-fn relative(path: &Path, directory: &Path) -> PathBuf {
-    let shared = path.iter().zip(directory).take_while(|(a, b)| a == b).count();
-    let up = directory.iter().skip(shared).map(|_| "..".as_ref());
-    up.chain(path.iter().skip(shared)).collect()
 }

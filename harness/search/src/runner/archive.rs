@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use serde::Serialize;
+use walkdir::{DirEntry, WalkDir};
 
 use super::log::Log;
 use super::process::{MESSAGES, remove_killed_run};
@@ -135,20 +136,21 @@ impl<C: Contents> Archive<C> {
 
 /// Copies a run directory, or a directory of them, without the disks of nodes and without links.
 pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
-    std::fs::create_dir_all(to).with_context(|| format!("cannot write {}", to.display()))?;
-    let is_run = from.join("run.json").exists();
-    for entry in from.read_dir().with_context(|| format!("cannot read {}", from.display()))? {
+    for entry in WalkDir::new(from).into_iter().filter_entry(|entry| !is_data_of_run(entry)) {
         let entry = entry?;
-        let kind = entry.file_type()?;
-        let copy = to.join(entry.file_name());
-        if kind.is_file() {
-            std::fs::copy(entry.path(), &copy)
-                .with_context(|| format!("cannot write {}", copy.display()))?;
-        } else if kind.is_dir() && !(is_run && entry.file_name() == DATA) {
-            copy_runs(&entry.path(), &copy)?;
+        let copy = to.join(entry.path().strip_prefix(from)?);
+        let unwritable = || format!("cannot write {}", copy.display());
+        if entry.depth() == 0 || entry.file_type().is_dir() {
+            std::fs::create_dir_all(&copy).with_context(unwritable)?;
+        } else if entry.file_type().is_file() {
+            std::fs::copy(entry.path(), &copy).with_context(unwritable)?;
         }
     }
     Ok(())
+}
+
+fn is_data_of_run(entry: &DirEntry) -> bool {
+    entry.file_name() == DATA && entry.path().with_file_name("run.json").exists()
 }
 
 /// Fails if the directory has the other kind of log, or files that opening it would remove.
@@ -172,4 +174,28 @@ fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
         "{name}/{RUNS} is not empty: name another --out"
     );
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsStr;
+    use std::os::unix::ffi::OsStrExt;
+
+    use super::*;
+
+    #[test]
+    fn copy_of_runs_has_files_of_any_name_but_no_disks_and_no_links() {
+        let place = tempfile::tempdir().unwrap();
+        let [from, to] = ["from", "to"].map(|name| place.path().join(name));
+        let log = Path::new("run/logs/data").join(OsStr::from_bytes(b"\xff.log"));
+        for file in [&log, Path::new("run/run.json"), Path::new("run/data/disk")] {
+            std::fs::create_dir_all(from.join(file).parent().unwrap()).unwrap();
+            std::fs::write(from.join(file), "a").unwrap();
+        }
+        std::os::unix::fs::symlink("run", from.join("latest")).unwrap();
+
+        copy_runs(&from, &to).unwrap();
+        assert_eq!(std::fs::read(to.join(log)).unwrap(), b"a");
+        assert!(!to.join("run/data").exists() && !to.join("latest").exists());
+    }
 }

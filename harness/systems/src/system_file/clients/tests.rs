@@ -334,8 +334,9 @@ async fn command_that_takes_too_long_is_killed_with_its_children() {
     assert_eq!((outcome.event_type, outcome.error.as_deref()), (Info, Some("timed out")));
     let pid = std::fs::read_to_string(file).unwrap();
     let is_running = || {
-        let status = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim()));
-        status.is_ok_and(|status| !status.contains(") Z"))
+        let stat =
+            procfs::process::Process::new(pid.trim().parse().unwrap()).and_then(|it| it.stat());
+        stat.is_ok_and(|stat| stat.state != 'Z')
     };
     // Killed processes need a moment to disappear.
     while is_running() {

@@ -5,6 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use faultline_base::bounded_file::read_text;
 use faultline_spec::workload::{Suite, Workload};
 use serde_yaml::Value;
+use walkdir::{DirEntry, WalkDir};
 
 use super::{COPIES, SystemFile, dry_run};
 
@@ -46,23 +47,8 @@ impl SystemFile {
                 && name.components().all(|part| matches!(part, Component::Normal(_)))
         };
 
-        let mut to_visit: Vec<_> = names.filter(is_below).map(|name| base.join(name)).collect();
-        let mut files = Vec::new();
-        while files.len() < FILES_MAX
-            && let Some(path) = to_visit.pop()
-        {
-            if is_hidden(&path) {
-                continue;
-            }
-            if path.is_file() {
-                files.push(path);
-            } else if !path.is_symlink() {
-                to_visit.extend(
-                    path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path()),
-                );
-            }
-        }
-        files
+        let files = names.filter(is_below).flat_map(|name| visible_files(base.join(name)));
+        files.take(FILES_MAX).collect()
     }
 
     /// Returns the files and directories below `base` of which a run has no copy. They are only
@@ -99,6 +85,13 @@ impl SystemFile {
         unnamed.truncate(FILES_MAX);
         unnamed
     }
+}
+
+/// Lists the files at or below a path. Links to directories are not followed.
+fn visible_files(path: PathBuf) -> impl Iterator<Item = PathBuf> {
+    let entries = WalkDir::new(path).follow_root_links(false).sort_by_file_name().into_iter();
+    let visible = entries.filter_entry(|entry| !is_hidden(entry.path())).flatten();
+    visible.map(DirEntry::into_path).filter(|path| path.is_file())
 }
 
 fn is_hidden(path: &Path) -> bool {

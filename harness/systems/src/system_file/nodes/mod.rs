@@ -84,6 +84,8 @@ impl Nodes {
         let system = &setup.workload.system;
         let names = system.node_names();
         let here = system_directory(setup, file)?;
+        require_utf8(&here)?;
+        require_utf8(&std::path::absolute(setup.directory.path())?)?;
         let run = setup.directory.path().file_name().unwrap_or_default().to_string_lossy();
 
         let mut scopes = BTreeMap::new();
@@ -418,6 +420,13 @@ fn with_incarnation(scope: &Scope, incarnation: u64) -> Scope {
     let mut node = scope.value("node").unwrap_or_default();
     node["incarnation"] = incarnation.into();
     scope.clone().with("node", node)
+}
+
+/// Templates are text, so a path with other bytes would reach the nodes as another one.
+fn require_utf8(directory: &Path) -> anyhow::Result<()> {
+    let name = directory.display();
+    ensure!(directory.to_str().is_some(), "templates cannot name {name}: rename it to UTF-8");
+    Ok(())
 }
 
 /// Adds `node.data` and `node.files`, which are in the directory of the node.

@@ -1,7 +1,6 @@
 //! Programs that the harness starts to ask a system something: commands and adapters.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -107,17 +106,9 @@ async fn drain(source: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {
 /// Finds a program: by its path if the name has a slash, relative to `here`, else on the PATH. It
 /// may start in any directory, so its path is absolute.
 pub(crate) fn find_program(name: &str, here: Option<&Path>) -> Option<PathBuf> {
-    let is_program = |path: &PathBuf| {
-        path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
-    };
-    let found = if name.contains('/') {
-        Some(here.unwrap_or_else(|| Path::new("")).join(name)).filter(is_program)
-    } else {
-        std::env::split_paths(&std::env::var_os("PATH")?)
-            .map(|directory| directory.join(name))
-            .find(is_program)
-    };
-    std::path::absolute(found?).ok()
+    let found =
+        which::which_in(name, std::env::var_os("PATH"), here.unwrap_or_else(|| Path::new("")));
+    std::path::absolute(found.ok()?).ok()
 }
 
 /// A running program. Its whole process group is killed when it is dropped.
@@ -213,6 +204,10 @@ impl Drop for Running {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use std::ffi::OsStr;
+    use std::os::unix::ffi::OsStrExt;
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     impl Launcher {
@@ -242,5 +237,14 @@ pub(crate) mod tests {
         let root = "../".repeat(std::env::current_dir().unwrap().components().count() - 1);
         let here = root + directory.path().to_str().unwrap().trim_start_matches('/');
         assert!(find_program("./tool", Some(Path::new(&here))).unwrap().is_absolute());
+    }
+
+    #[test]
+    fn program_and_its_directory_may_have_any_name() {
+        let place = tempfile::tempdir().unwrap();
+        let here = place.path().join(OsStr::from_bytes(b"caf\xe9"));
+        std::fs::create_dir(&here).unwrap();
+        std::os::unix::fs::symlink("/bin/sh", here.join("хранилище")).unwrap();
+        assert_eq!(find_program("./хранилище", Some(&here)), Some(here.join("хранилище")));
     }
 }

@@ -11,6 +11,7 @@ use std::time::SystemTime;
 use anyhow::{Context, ensure};
 use faultline_os::spawner::Spawner;
 use rustix::mount::{UnmountFlags, mount_bind, unmount};
+use walkdir::WalkDir;
 
 /// What replaces the content of a file. It is no text, and no valid header.
 const GARBAGE: [u8; 4096] = [0xa5; 4096];
@@ -53,18 +54,14 @@ fn without_numbers(file: &Path) -> String {
 
 impl Data {
     pub fn list(&self) -> Listing {
-        let mut to_visit = self.directories.clone();
+        let directories = self.directories.clone();
         self.spawner.call(move || {
             let mut files = Listing::new();
-            while let Some(directory) = to_visit.pop() {
-                for entry in directory.read_dir().into_iter().flatten().flatten() {
-                    match entry.metadata() {
-                        Ok(metadata) if metadata.is_dir() => to_visit.push(entry.path()),
-                        Ok(metadata) if metadata.is_file() => {
-                            files.insert(entry.path(), (metadata.modified().ok(), metadata.len()));
-                        }
-                        _ => {}
-                    }
+            for entry in directories.iter().flat_map(|it| WalkDir::new(it).min_depth(1)).flatten() {
+                if let Ok(metadata) = entry.metadata()
+                    && metadata.is_file()
+                {
+                    files.insert(entry.into_path(), (metadata.modified().ok(), metadata.len()));
                 }
             }
             files

@@ -16,6 +16,7 @@ use faultline_spec::template::{Scope, Template};
 use faultline_spec::workload::{SystemSection, Workload};
 use serde_json::json;
 use serde_yaml::Value;
+use walkdir::{DirEntry, WalkDir};
 
 pub use self::inputs::command_inputs;
 use self::omission::Filter;
@@ -139,26 +140,11 @@ impl SystemFile {
         let paths = self.declared_paths(system).into_iter();
         let paths = paths.filter(|(path, kind)| *kind == Omission::Mount && is_below(path));
         let paths = BTreeSet::from_iter(paths.map(|(path, _)| directory.join(path)));
-        let mut to_visit = Vec::from_iter(paths);
-        let mut files = Vec::new();
+        let walks = paths.iter().map(|path| WalkDir::new(path).follow_root_links(false));
+        let entries = walks.flat_map(WalkDir::sort_by_file_name).flatten();
+        let leaves = entries.filter(|entry| entry.path().is_file() || is_empty_directory(entry));
         // More than can be copied, so that a bundle names some of the rest as missing.
-        while files.len() < 2 * FILES_MAX
-            && let Some(path) = to_visit.pop()
-        {
-            if !path.is_symlink()
-                && let Ok(entries) = path.read_dir()
-            {
-                let entries = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
-                if entries.is_empty() {
-                    files.push(path);
-                } else {
-                    to_visit.extend(entries);
-                }
-            } else if path.is_file() {
-                files.push(path);
-            }
-        }
-        files
+        leaves.map(DirEntry::into_path).take(2 * FILES_MAX).collect()
     }
 
     /// Returns the mounts, local images and secret files, whether they exist or not.
@@ -260,6 +246,10 @@ fn is_below(path: &Path) -> bool {
 /// Removes `.` from a path.
 fn plain(path: &Path) -> PathBuf {
     path.components().filter(|part| *part != Component::CurDir).collect()
+}
+
+fn is_empty_directory(entry: &DirEntry) -> bool {
+    entry.file_type().is_dir() && entry.path().read_dir().is_ok_and(|mut it| it.next().is_none())
 }
 
 fn text_of(path: &Path) -> String {

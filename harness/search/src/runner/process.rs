@@ -13,6 +13,7 @@ use checker::analysis::{Judgement, Unknown};
 use checker::timeline::host;
 use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::child::wait_within;
 use faultline_base::console::err;
 use faultline_base::run_directory::logs::kinds;
 use faultline_base::sanitize;
@@ -30,7 +31,7 @@ use super::plan::RunPlan;
 pub(super) const PREPARED: &str = "prepared";
 /// The file beside a run directory with the standard error of its process.
 pub const MESSAGES: &str = "messages.txt";
-/// How often to look whether a run has ended.
+/// How often to look whether a run is to be interrupted.
 const POLL: Duration = Duration::from_millis(50);
 /// How much of the messages of a failed run is read, in bytes.
 const MESSAGES_MAX: u64 = 4096;
@@ -249,20 +250,13 @@ pub(crate) fn remove_killed_run(directory: &Path) -> anyhow::Result<()> {
 
 /// Waits for a process, and interrupts it once when `stop` is cancelled.
 fn wait(mut child: Child, stop: &CancellationToken) -> io::Result<ExitStatus> {
-    let mut interrupted = false;
-    loop {
-        if let Some(status) = child.try_wait()? {
+    while !stop.is_cancelled() {
+        if let Some(status) = wait_within(&mut child, POLL)? {
             return Ok(status);
         }
-        if stop.is_cancelled() && !interrupted {
-            interrupted = true;
-            let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
-            if let Some(pid) = pid {
-                let _ = kill_process(pid, Signal::TERM);
-            }
-        }
-        std::thread::sleep(POLL);
     }
+    let _ = kill_process(Pid::from_child(&child), Signal::TERM);
+    child.wait()
 }
 
 /// Returns the exit code of a run. One that a signal ended has failed.

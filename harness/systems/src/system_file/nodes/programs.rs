@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use faultline_base::child::wait_within;
 use faultline_os::processes::open_files;
 use faultline_spec::template::{Scope, arguments};
 use faultline_spec::workload::{ObjectKind, SystemSection};
@@ -59,14 +60,10 @@ impl SystemFile {
         open_files::restore_limit_at_start(&mut command);
         let mut child = command.spawn().ok()?;
 
-        let clock = Instant::now();
-        while child.try_wait().ok()?.is_none() {
-            if clock.elapsed() > VERSION_LIMIT {
-                let _ = child.kill();
-                let _ = child.wait();
-                return None;
-            }
-            std::thread::sleep(Duration::from_millis(10));
+        if wait_within(&mut child, VERSION_LIMIT).ok()?.is_none() {
+            let _ = child.kill();
+            let _ = child.wait();
+            return None;
         }
 
         let bytes = std::fs::read(output_path).ok()?;

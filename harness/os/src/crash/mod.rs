@@ -11,6 +11,7 @@ mod final_log;
 mod formats;
 mod handler;
 mod last_message;
+mod message;
 mod signature;
 #[cfg(test)]
 mod tests;
@@ -24,6 +25,7 @@ use faultline_base::sanitize::shortened;
 use self::final_log::FinalLog;
 pub use self::final_log::{Outputs, Printed};
 use self::formats::{FORMATS, Report, Severity};
+pub use self::message::CrashMessage;
 
 /// A finding shows so many lines, and the first and last five of a longer quote.
 const SHORT_QUOTE_LINES: usize = 11;

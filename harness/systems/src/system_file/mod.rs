@@ -51,7 +51,6 @@ use self::nodes::requester::{Requester, default_timeout};
 use self::nodes::{Nodes, keys};
 pub use self::operator::fault_commands::{Begun, FaultCommands, HookRun};
 pub use self::operator::runbook::Runbook;
-pub use self::probes::crash_message::CrashMessage;
 pub use self::probes::invariants::Sampler;
 use self::probes::key_leaders::KeyLeaders;
 use self::probes::monitor::SystemFileMonitor;

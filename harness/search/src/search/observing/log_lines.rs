@@ -5,7 +5,7 @@ use std::path::Path;
 
 use faultline_base::run_directory::logs::{self, LineTimes};
 use faultline_base::sanitize;
-use faultline_systems::system_file::CrashMessage;
+use faultline_os::crash::CrashMessage;
 
 use crate::search::state::record::Suspicion;
 

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
 use faultline_base::sanitize::shortened;
-
-use super::crash_message::CrashMessage;
+use faultline_os::crash::CrashMessage;
 
 /// The most characters of a line that are kept as evidence.
 const LINE_CHARS_MAX: usize = 400;

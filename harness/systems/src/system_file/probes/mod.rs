@@ -1,6 +1,5 @@
 //! Asks the nodes about their state, and reads what they print.
 
-pub(super) mod crash_message;
 pub(super) mod invariants;
 pub(super) mod key_leaders;
 mod log_matches;

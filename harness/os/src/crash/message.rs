@@ -78,7 +78,7 @@ impl CrashMessage {
     }
 
     /// Returns the message that begins with a line, if one does.
-    pub(crate) fn begin(line: &str) -> Option<Self> {
+    pub fn begin(line: &str) -> Option<Self> {
         let found = FIRST_LINE.captures(line)?;
         if FRAME.is_match(line) {
             return None;
@@ -98,7 +98,7 @@ impl CrashMessage {
     }
 
     /// Reads the next line, and returns whether it belongs to the message.
-    pub(crate) fn extend(&mut self, line: &str) -> bool {
+    pub fn extend(&mut self, line: &str) -> bool {
         // `take` completes the message, unless an arm sets `awaits` again.
         match self.awaits.take() {
             Some(Awaited::Exception { function, lines }) if lines < TRACEBACK_LINES_MAX => {
@@ -128,7 +128,7 @@ impl CrashMessage {
         true
     }
 
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.awaits.is_none()
     }
 }

@@ -110,8 +110,8 @@ impl Results {
         &self.outdated() | &self.replaced
     }
 
-    /// Returns the cases of which a later plan has another label, system or workload file. Without a
-    /// recorded build, only a label shows that a case is of another one.
+    /// Returns the cases of which a later plan has another label, system or workload file. Without
+    /// a recorded build, only a label shows that a case is of another one.
     pub(super) fn outdated(&self) -> BTreeSet<Case> {
         let mut plans = self.plans_without(&self.replaced);
         plans.sort_by_key(|plan| &plan.origin);

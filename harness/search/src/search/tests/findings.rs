@@ -321,6 +321,7 @@ fn one_withheld_violation_keeps_a_search_from_passing() {
     let mut state = search(&vec![workload(&[]); 9], |_| vec![]);
     let mut run = record(EXPLORE, &Value::Null, &[]);
     run.outcome = Outcome::Unknown(why.clone().unwrap());
+    run.unknown_cause = Some(UnknownCause::PossibleViolation);
     state.add(&Line::Run(Box::new(run)));
     assert_eq!(why_unknown(&state), why);
 }

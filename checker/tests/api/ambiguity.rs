@@ -1,6 +1,7 @@
 //! Home-made recorders: a verdict is given only if it does not depend on a guess.
 
 use checker::verdict::Verdict::{Invalid, Unknown, Valid};
+use serde_json::{Value, json};
 
 use crate::inputs::{check, check_rejected, edn, table};
 
@@ -309,6 +310,72 @@ fn number_that_may_be_a_refusal_or_an_amount_is_asked_for() {
 fn unwritten_word_may_mean_no_value() {
     check_rejected(&table("op,value", &["get,(nil)", "put,x", "get,x"]), &[], "nothing wrote");
     check(&table("op,value", &["put,x", "get,x", "get,(nil)"]), &[], Invalid);
+}
+
+/// Writes operations that follow one another in every form, from `f value`.
+fn in_every_form(operations: &[&str], key: Option<u64>) -> [String; 4] {
+    let [mut native, mut objects, mut events] = [const { String::new() }; 3];
+    let mut rows = String::from("op,key,value,start,end\n");
+    for (operation, at) in operations.iter().zip(1_u64..) {
+        let (f, value) = operation.split_once(' ').unwrap();
+        let value: Value = value.parse().unwrap();
+        let argument = if f == "read" { Value::Null } else { value.clone() };
+        let (start, end) = (2 * at, 2 * at + 1);
+        for (time, kind, value) in [(start, "invoke", &argument), (end, "ok", &value)] {
+            let event = json!({
+                "index": time, "time": time, "process": 0, "type": kind, "f": f, "key": key,
+                "value": value,
+            });
+            native += &format!("{event}\n");
+            let value = if key.is_some() { json!([key, value]) } else { value.clone() };
+            let value = value.to_string().replace(':', " ").replace("null", "nil");
+            events += &format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n");
+        }
+        let object = json!({"op": f, "key": key, "value": value, "start": start, "end": end});
+        objects += &format!("{object}\n");
+        let cell = value.to_string().replace('"', "\"\"");
+        rows += &format!("{f},{},\"{cell}\",{start},{end}\n", json!(key));
+    }
+    [native, objects, events, rows]
+}
+
+#[test]
+fn guessed_register_needs_a_read_with_the_type_of_a_write() {
+    for operations in [
+        &["write 10", "write 11", "read [10,11]"][..],
+        &["read null", "write 10", "write 11", "read [10,11]"],
+        &["read []", "write 10", "read [10]", "write 11", "read [10,11]"],
+        &["write 10", "write 11", r#"read "10,11""#],
+        &[r#"read """#, r#"write "a""#, r#"write "b""#, r#"read ["a","b"]"#],
+        &["read []", "write [1,2,3]", "write [4,5,6]", "read [[1,2,3],[4,5,6]]"],
+        &["write 10", "write 11", r#"read {"10":1,"11":1}"#],
+    ] {
+        for history in [None, Some(3)].into_iter().flat_map(|key| in_every_form(operations, key)) {
+            check_rejected(&history, &[], "no result has the type of a written value");
+            check(&history, &["register"], Invalid);
+        }
+    }
+}
+
+#[test]
+fn guessed_register_is_convicted_of_a_stale_or_corrupt_read() {
+    for operations in [
+        &["write 10", "write 11", "read 10"][..],
+        &["write 10", "read 99"],
+        &["write 10", "read null"],
+        &["write 10", "read null", "read [10]"],
+        &["write 10", "read 10", r#"read "x7""#],
+        &["write 0", "read 0", "read [0]"],
+        &["write [1,2,3]", "read [1]"],
+        &["write [1,2,3]", "read []"],
+    ] {
+        for history in [None, Some(3)].into_iter().flat_map(|key| in_every_form(operations, key)) {
+            check(&history, &[], Invalid);
+        }
+    }
+    for history in in_every_form(&["write 10", r#"read "new""#], None) {
+        check(&history, &[r#"{"initial":{"all":"new"}}"#], Invalid);
+    }
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod ignored;
 mod keys;
 mod responses;
 mod states;
+mod types;
 mod units;
 mod updates;
 mod values;
@@ -183,26 +184,30 @@ impl<'a> Case<'a> {
             (name, kind)
         });
 
-        let mut written = FxHashSet::default();
+        let started = Instant::now();
+        let written = FxHashSet::default();
+        let mut case =
+            Self { history, rows, model, verdict, settings, functions, written, started };
         if history.origin.is_inferred || has_unused_fields(history) {
-            for (operation, recorded) in history.operations().iter().zip(history.recorded()) {
-                let (name, kind) = &functions[operation.function as usize];
-                if *kind == Kind::Read {
-                    continue;
-                }
-                match name.as_str() {
-                    "cas" => {
-                        written.extend(history.values().pair(operation.value).map(|(_, new)| new))
-                    }
-                    // It writes its owner. Its result comes from the server.
-                    "acquire" => written.extend([recorded.argument]),
-                    _ => written.extend([recorded.argument, operation.value]),
-                }
+            case.written = case.written_values();
+        }
+        case
+    }
+
+    /// Collects the values that updates write.
+    fn written_values(&self) -> FxHashSet<ValueId> {
+        let mut written = FxHashSet::default();
+        for op in self.ops().filter(|op| op.kind != Kind::Read) {
+            let argument = self.history.recorded()[op.place].argument;
+            match op.name {
+                "cas" => written.extend(self.values().pair(op.value).map(|(_, new)| new)),
+                // It writes its owner. Its result comes from the server.
+                "acquire" => written.extend([argument]),
+                _ => written.extend([argument, op.value]),
             }
         }
         written.remove(&ValueId::NIL);
-        let started = Instant::now();
-        Self { history, rows, model, verdict, settings, functions, written, started }
+        written
     }
 
     /// Returns the first reason to withhold a pass or a violation.
@@ -240,7 +245,8 @@ impl<'a> Case<'a> {
     /// Finds a reading without the violation. All alternatives apply at once, because each misread
     /// operation may cause a violation of its own.
     fn false_violation(&self, parts: &[Part]) -> Option<String> {
-        let mut alternatives = values::unwritten_results(self);
+        let mut alternatives = Vec::from_iter(types::misfit(self));
+        alternatives.extend(values::unwritten_results(self));
         alternatives.extend(responses::unconfirmed(self, parts));
         alternatives.extend(responses::statuses_as_tokens(self));
         alternatives.extend(errors::of_successes(self));

@@ -10,7 +10,7 @@ use checker_base::models::Model;
 use checker_base::text::name;
 use rustc_hash::FxHashSet;
 
-use super::{Alternative, Case, Change, Kind, Op};
+use super::{Alternative, Case, Change, Kind, Op, types};
 
 /// A server rarely returns so many different values that nothing wrote, and no other.
 const ENCODED_MIN: usize = 3;
@@ -111,12 +111,8 @@ pub(super) fn unwritten_results(case: &Case<'_>) -> Vec<Alternative> {
 struct Recorder<'a> {
     case: &'a Case<'a>,
     written_types: FxHashSet<Discriminant<Shape<'a>>>,
-    /// Whether no result has the type of a written value, so that all may have been converted.
-    converts: bool,
-    /// The written values as strings, if it converts.
-    spellings: FxHashSet<String>,
-    /// Whether all written values are lists or maps.
-    writes_structures: bool,
+    /// Whether no result has the type of a written value. Then [`types::misfit`] asks about all.
+    has_foreign_types: bool,
     /// Whether it may encode every result, as with Base64.
     may_encode: bool,
     /// Only a recorder with one type of value and no null needs another value for "absent".
@@ -126,22 +122,13 @@ struct Recorder<'a> {
 impl<'a> Recorder<'a> {
     fn new(case: &'a Case<'a>) -> Self {
         let type_of = |value| discriminant(&case.values().shape(value));
-        let written = case.written.iter().copied();
-        let written_types: FxHashSet<_> = written.clone().map(type_of).collect();
-        let converts =
-            !case.successes(Kind::Read).any(|op| written_types.contains(&type_of(op.value)));
+        let written_types: FxHashSet<_> = case.written.iter().copied().map(type_of).collect();
         let has_nulls = case.successes(Kind::Read).any(|op| op.value == ValueId::NIL);
-        let spellings = if converts {
-            written.map(|value| case.values().words(value)).collect()
-        } else {
-            FxHashSet::default()
-        };
+        let has_foreign_types = types::first_foreign_result(case).is_some();
         Self {
             case,
-            converts,
-            spellings,
-            writes_structures: case.written.iter().all(|value| !value.is_scalar()),
-            may_encode: may_be_encoded(case),
+            has_foreign_types,
+            may_encode: !has_foreign_types && may_be_encoded(case),
             needs_sentinel: written_types.len() == 1 && !has_nulls,
             written_types,
         }
@@ -168,18 +155,8 @@ impl<'a> Recorder<'a> {
             return Some(Change::Negative);
         }
         // A map such as `{"data":1}` may wrap the result.
-        if matches!(shape, Shape::Map(_)) && !self.has_written_type(result) {
-            return Some(Change::Unknown);
-        }
-        if !self.converts {
-            return None;
-        }
-
-        // A converted result may contain a written value, be a part of one, or be `"1"` for 1.
-        let may_be_converted = !result.is_scalar()
-            || self.writes_structures
-            || self.spellings.contains(&values.words(result));
-        may_be_converted.then_some(Change::Unknown)
+        let may_wrap = matches!(shape, Shape::Map(_)) && !self.has_written_type(result);
+        (may_wrap && !self.has_foreign_types).then_some(Change::Unknown)
     }
 
     /// Whether an unwritten result may stand for no value.
@@ -187,7 +164,7 @@ impl<'a> Recorder<'a> {
         match self.case.values().shape(result) {
             Shape::Text("") | Shape::Integer(-1) => true,
             Shape::Integer(0) => may_begin_at_zero(self.case),
-            _ if self.converts => false,
+            _ if self.has_foreign_types => false,
             // `(nil)` may be a sentinel, while `v10` is a wrong value.
             Shape::Text(text) => !text.contains(char::is_numeric),
             Shape::List(_) => !self.has_written_type(result),

@@ -38,7 +38,7 @@ pub fn draft(history: &Path, settings: &Settings) -> Result<String, String> {
     {
         let mut mapped = settings.clone();
         mapped.fields = mapping.into();
-        if verdict(&mapped).is_some_and(|verdict| verdict != expected) {
+        if verdict(&mapped) != Some(expected) {
             draft.ask("`check` gives another verdict without this map. Compare how it reads the lines with and without it".into());
         }
     }

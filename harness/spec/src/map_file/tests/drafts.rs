@@ -47,7 +47,7 @@ fn unedited_draft_gives_the_right_verdicts() {
 fn draft_reads_wrapped_records_events_and_tables_without_a_header() {
     let wrapped = json!({"ops": [
         {"in": {"op": "put", "value": 1}, "Start (ms)": 1, "end": 2, "status": 200},
-        {"in": {"op": "get"}, "out": {"value": 2, "a: #\n": false}, "Start (ms)": 3, "end": 4, "status": 200},
+        {"in": {"op": "get"}, "out": {"value": 2}, "a: #\n": false, "Start (ms)": 3, "end": 4, "status": 200},
     ]});
     let events = "id,kind,op,value\n1,call,put,5\n1,return,,\n2,call,get,\n2,return,,6\n";
     for history in [&wrapped.to_string(), events, "get,x,50,60\nput,x,10,20\nput,y,30,40\n"] {
@@ -99,4 +99,88 @@ fn draft_asks_if_several_fields_fit_equally_well() {
 fn draft_that_contradicts_check_is_unfinished() {
     let history = "op,value,output,start,end\nadd,1,true,1,2\nadd,1,true,3,4\nread,,[1],5,6\n";
     check_rejected(history, &drafted(history), "another verdict without this map");
+}
+
+/// Returns the questions of a draft.
+fn questions(map: &str) -> &str {
+    map.split_once("undecided:").map_or("", |(_, questions)| questions)
+}
+
+#[test]
+fn every_output_gets_a_rule_or_a_question() {
+    let outputs = [
+        ("false", "output"),
+        ("true", "output"),
+        ("0", "output"),
+        ("409", "output"),
+        ("'busy'", "output"),
+        ("[5]", "output"),
+        ("{'done':false}", "output.done"),
+        ("{'rows':3}", "output.rows"),
+    ];
+    for (first, second) in [
+        ("'op':'acquire','output':7", "renew"),
+        ("'op':'acquire','output':7", "release"),
+        ("'op':'get','output':7", "put"),
+        ("'op':'get','output':7", "delete"),
+        ("'op':'get','output':7", "add"),
+        ("'op':'dequeue','output':7", "enqueue"),
+    ] {
+        for (output, field) in outputs {
+            let history = lines(&format!("{first}\n'op':'{second}','value':7,'output':{output}"));
+            // Without the comparison of verdicts, which needs the options of the model.
+            let draft = Draft::of(file(&history).path(), &Default::default(), &|_| false);
+            let map = draft.unwrap().to_string();
+            let (draft, _): (Value, _) = yaml::parse(Path::new("map.yaml"), &map).unwrap();
+            let own = &draft["operations"][second];
+            let rules =
+                ["result", "ok", "fail", "info"].map(|key| own.get(key).or_else(|| draft.get(key)));
+            let has_rule = rules.iter().flatten().any(|rule| rule.to_string().contains("output"));
+            assert!(has_rule || questions(&map).contains(&format!("`{field}")), "{map}");
+        }
+    }
+}
+
+#[test]
+fn output_that_says_nothing_needs_no_question() {
+    for output in ["null", "''", "7", "{}", "{'value':0,'found':false}"] {
+        let put = format!("'op':'put','value':7,'output':{output}");
+        let history = lines(&format!("{put}\n'op':'get','output':{{'value':7,'found':true}}"));
+        assert_eq!(verdict(&history, &drafted(&history)), Ok(Valid), "{output}");
+    }
+}
+
+/// Lists the sample histories of the repository that are in no native form.
+fn foreign_samples() -> Vec<std::path::PathBuf> {
+    let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let reported = ["", "maps", "recorders", "recordings"]
+        .map(|name| workspace.join("harness/tests/samples/reported").join(name));
+    let directories = reported.into_iter().chain([workspace.join("checker/tests/recordings")]);
+    let entries = directories.flat_map(|directory| std::fs::read_dir(directory).unwrap());
+    let paths = entries.map(|entry| entry.unwrap().path());
+    paths.filter(|path| checker::import::mapping::may_need_map(path, &Default::default())).collect()
+}
+
+#[test]
+fn draft_without_questions_gives_the_verdict_of_every_sample() {
+    let verdict = |path: &Path, settings: &Settings| {
+        checker::analyze(path, settings).ok().map(|it| it.judged.judgement.verdict)
+    };
+    let mut compared = 0;
+    for path in foreign_samples() {
+        let Ok(map) = draft(&path, &Settings::default()) else { continue };
+        // A user need not give the options to `--draft-map`, which then cannot compare verdicts.
+        for options in ["{}", r#"{"ttl":1000000000}"#] {
+            let mut plain = Settings::default();
+            plain.options = options.parse().unwrap();
+            let expected = verdict(&path, &plain);
+            if questions(&map).is_empty() && matches!(expected, Some(Valid | Invalid)) {
+                let mut mapped = settings(&map).unwrap();
+                mapped.options = plain.options.clone();
+                assert_eq!(verdict(&path, &mapped), expected, "{}:\n{map}", path.display());
+                compared += 1;
+            }
+        }
+    }
+    assert!(compared >= 20, "only {compared} verdicts were compared");
 }

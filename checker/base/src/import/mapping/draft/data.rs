@@ -34,7 +34,7 @@ pub(super) struct Places {
     pub(super) argument: Option<Field>,
     pub(super) result: Option<Field>,
     /// The fields whose values fit the argument or the result equally well, so that none is chosen.
-    tied: Vec<Field>,
+    pub(super) tied: Vec<Field>,
     /// The fields of requests that may hold data.
     inputs: Vec<Field>,
     /// The fields of responses that may hold data.
@@ -295,7 +295,7 @@ impl Draft {
             }
 
             if let Some(key) = &places.key {
-                let key = self.read(key);
+                let key = self.read_in(op, key);
                 self.add_to(group, "key", key);
             }
             let tie = describe_tie(&places.tied);
@@ -328,15 +328,15 @@ impl Draft {
     ) -> Option<String> {
         let field = places.argument.as_ref()?;
         if places.is_cas() && !places.has_pair(group) {
-            let old = self.optional_value(places.old.as_ref()?, &group.requests, data);
-            return Some(format!("[{old}, {}]", self.read(field)));
+            let old = self.optional_value(&group.op, places.old.as_ref()?, &group.requests, data);
+            return Some(format!("[{old}, {}]", self.read_in(&group.op, field)));
         }
         // Go writes every field of a struct, so a delete may have a `value` that is always empty.
         let is_unset = field.distinct(&group.requests).into_iter().all(is_empty);
         if is_unset && !places.needs_argument() {
             return None;
         }
-        Some(self.read(field))
+        Some(self.read_in(&group.op, field))
     }
 
     /// Returns the expression for the result of an operation.
@@ -348,7 +348,7 @@ impl Draft {
     ) -> Option<String> {
         if !is_read(&places.f) {
             if let Some(result) = &places.result {
-                return Some(self.read(result));
+                return Some(self.read_in(&group.op, result));
             }
             if is_known(&places.f) {
                 return None;
@@ -359,7 +359,7 @@ impl Draft {
             // A field that only repeats the request is no response.
             let is_new = field.is_output()
                 || pairs.any(|(request, response)| field.of(request) != field.of(response));
-            return if is_new { Some(self.read(field)) } else { None };
+            return if is_new { Some(self.read_in(&group.op, field)) } else { None };
         }
 
         let result = places.result.as_ref()?;
@@ -369,19 +369,24 @@ impl Draft {
                 && field.distinct(&group.responses).iter().all(|it| it.is_boolean())
         };
         Some(match fields(&group.responses).into_iter().find(is_flag) {
-            Some(found) => format!("{} if {} else none", self.read(result), self.read(&found)),
-            None => self.optional_value(result, &group.responses, data),
+            Some(found) => format!(
+                "{} if {} else none",
+                self.read_in(&group.op, result),
+                self.read_in(&group.op, &found)
+            ),
+            None => self.optional_value(&group.op, result, &group.responses, data),
         })
     }
 
     /// Returns an expression that reads a field, with `none` for its placeholder.
     fn optional_value<'a>(
         &mut self,
+        op: &str,
         field: &Field,
         records: &[&'a Value],
         data: &Data<'a>,
     ) -> String {
-        let value = self.read(field);
+        let value = self.read_in(op, field);
         match data.placeholder(field, records) {
             Some(placeholder) => format!("none if {value} == {placeholder} else {value}"),
             None => value,

@@ -22,6 +22,10 @@ pub struct Draft {
     pub(super) questions: Vec<String>,
     /// The fields that the rules read.
     pub(super) used: BTreeSet<Field>,
+    /// Those that concern every operation.
+    pub(super) used_by_all: BTreeSet<Field>,
+    /// The others, and those about which a question asks, for each value of `op`.
+    pub(super) used_by: BTreeMap<String, BTreeSet<Field>>,
 }
 
 /// Keys of a map with their expressions.
@@ -33,9 +37,17 @@ impl Draft {
         self.questions.push(question);
     }
 
-    /// Notes that a rule reads a field, and returns its expression.
+    /// Notes that a rule for every operation reads a field, and returns its expression.
     pub(super) fn read(&mut self, field: &Field) -> String {
         self.used.insert(field.clone());
+        self.used_by_all.insert(field.clone());
+        field.to_string()
+    }
+
+    /// Notes that a rule for one value of `op` reads a field, and returns its expression.
+    pub(super) fn read_in(&mut self, op: &str, field: &Field) -> String {
+        self.used.insert(field.clone());
+        self.used_by.entry(op.into()).or_default().insert(field.clone());
         field.to_string()
     }
 

@@ -8,14 +8,15 @@ mod data;
 mod document;
 mod layout;
 mod outcomes;
+mod outputs;
 mod sample;
 
 use std::path::Path;
 
 use self::data::Data;
 pub use self::document::Draft;
-use self::sample::{RECORDS_MAX, Sample};
-use crate::escape::{describe_value, escaped};
+use self::sample::{RECORDS_MAX, Sample, describe_values};
+use crate::escape::escaped;
 use crate::history::field_name;
 use crate::history::read::error::Error;
 use crate::history::read::options::field_map::FieldMap;
@@ -29,8 +30,6 @@ pub const DRAFT_HINT: &str = "to say what the records mean, run `faultline check
 
 /// How much of the first record the header comment shows.
 const EXAMPLE_CHARS_MAX: usize = 600;
-/// How many values of an unused field its comment shows.
-const VALUES_MAX: usize = 6;
 
 /// Whether a regular file is JSON or CSV in no native format.
 pub fn may_need_map(path: &Path, limits: &InputLimits) -> bool {
@@ -58,6 +57,7 @@ impl Draft {
         draft.add_outcomes(&groups, &data);
         draft.move_common_rules_up();
         draft.add_other_fields(&sample, is_model_field);
+        draft.ask_about_outputs(&groups, &data);
         if sample.records.len() == RECORDS_MAX {
             draft.comments.push(format!("Only the first {RECORDS_MAX} records were examined."));
         }
@@ -67,23 +67,22 @@ impl Draft {
     /// Passes on the unused fields that a model knows, and lists the others in comments.
     fn add_other_fields(&mut self, sample: &Sample, is_model_field: &dyn Fn(&str) -> bool) {
         let records = Vec::from_iter(&sample.records);
+        let mut unused = Vec::new();
         for field in sample::fields(&records) {
             let values = field.distinct(&records);
-            let is_used = self.used.iter().any(|it| it.overlaps(&field));
+            let is_listed = self.used.iter().chain(&unused).any(|it| it.overlaps(&field));
             // The fields inside a map are listed one by one.
             let is_map = values.iter().any(|it| it.is_object());
-            if is_used || is_map {
+            if is_listed || is_map {
                 continue;
             }
             let name = field_name(field.name());
-            let expression = self.read(&field);
             if is_model_field(&name) {
+                let expression = self.read(&field);
                 self.fields.insert(name, format!("{expression} | default(none)"));
             } else {
-                let shown =
-                    Vec::from_iter(values.iter().take(VALUES_MAX).map(|it| describe_value(it)));
-                let more = if values.len() > VALUES_MAX { ", …" } else { "" };
-                self.comments.push(format!("Unused: {expression} ({}{more})", shown.join(", ")));
+                self.comments.push(format!("Unused: {field} ({})", describe_values(&values)));
+                unused.push(field);
             }
         }
     }

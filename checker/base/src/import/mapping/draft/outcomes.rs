@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::data::{Data, Places};
 use super::document::Draft;
 use super::layout::Group;
-use super::sample::{Field, fields, is_empty, with_role};
+use super::sample::{Field, fields, with_role};
 use crate::history::EventType;
 use crate::history::read::syntax::edn::words;
 use crate::import::interpretation::column::is_read;
@@ -67,12 +67,17 @@ impl Draft {
         for (places, group) in data.all.iter().zip(groups) {
             let mut conditions =
                 status.as_ref().map(|it| it.conditions(places, data)).unwrap_or_default();
+            if let Some(status) = &status
+                && !(conditions.is_empty() && unknown.is_empty())
+            {
+                self.read_in(&group.op, &status.field);
+            }
             conditions.entry("info").or_default().extend(timeouts.iter().cloned());
             if let Some(flag) = self.success_flag(places, group, groups) {
                 require_swap(&mut conditions, &flag, error);
             }
             if places.is_cas() && !conditions.contains_key("mismatch") {
-                conditions.insert("mismatch", Vec::from_iter(self.other_mismatch(group, error)));
+                conditions.insert("mismatch", Vec::from_iter(mismatch_in_error(group, error)));
             }
             for (key, alternatives) in conditions {
                 if !alternatives.is_empty() {
@@ -90,29 +95,6 @@ impl Draft {
                 Value::from(unknown)
             ));
         }
-    }
-
-    /// Finds the errors that name a failed comparison. Otherwise asks about a response that may.
-    fn other_mismatch(&mut self, group: &Group<'_>, error: Option<&Field>) -> Option<String> {
-        if let Some(error) = error {
-            let errors = error.distinct(&group.responses).into_iter().cloned();
-            let errors = Vec::from_iter(
-                errors.filter(|it| it.as_str().and_then(Hint::of) == Some(Hint::Mismatch)),
-            );
-            if !errors.is_empty() {
-                return Some(format!("{error} | default(none) in {}", Value::from(errors)));
-            }
-        }
-        let is_set = |field: &Field| {
-            field.distinct(&group.responses).iter().any(|it| !is_empty(it) && !it.is_object())
-        };
-        let field =
-            self.unused(&group.responses).into_iter().find(|it| it.is_output() && is_set(it))?;
-        self.ask(format!(
-            "Does `{field}` show that a {} found another value? Then add `mismatch`",
-            group.op
-        ));
-        None
     }
 
     /// Finds the flag that says whether a cas swapped: the reader's, or one that only a cas sets.
@@ -135,7 +117,7 @@ impl Draft {
         let named = flags.iter().find(is_named);
         let flag = named
             .or_else(|| flags.iter().find(|it| is_own(it) && status::is_confirmation(it.name())))?;
-        Some(self.read(flag))
+        Some(self.read_in(&group.op, flag))
     }
 }
 
@@ -279,6 +261,17 @@ impl Evidence {
             _ => None,
         }
     }
+}
+
+/// Finds the errors that name a failed comparison.
+fn mismatch_in_error(group: &Group<'_>, error: Option<&Field>) -> Option<String> {
+    let error = error?;
+    let mut errors = error.distinct(&group.responses);
+    errors.retain(|it| it.as_str().and_then(Hint::of) == Some(Hint::Mismatch));
+    if errors.is_empty() {
+        return None;
+    }
+    Some(format!("{error} | default(none) in {}", Value::from_iter(errors.into_iter().cloned())))
 }
 
 /// Makes the outcome of a cas depend on the flag that says whether it swapped.

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::super::evaluate::parse;
 use super::super::paths::expression;
 use super::super::records::Records;
+use crate::escape::describe_value;
 use crate::history::field_name;
 use crate::history::read::error::Error;
 use crate::history::read::options::field_map::FieldMap;
@@ -25,6 +26,8 @@ const FIELDS_MAX: usize = 200;
 const DEPTH_MAX: usize = 4;
 /// The longest list whose elements count as fields.
 const ELEMENTS_MAX: usize = 4;
+/// How many values of a field a comment or a question shows.
+const VALUES_MAX: usize = 6;
 
 /// The records from which a map is drafted.
 pub(super) struct Sample {
@@ -95,6 +98,16 @@ impl Field {
         self.0.iter().zip(&other.0).all(|(a, b)| a == b)
     }
 
+    /// Whether it is the other field, or a part of it.
+    pub(super) fn is_within(&self, other: &Self) -> bool {
+        self.0.starts_with(&other.0)
+    }
+
+    /// Whether it is a part of another field.
+    pub(super) fn is_nested(&self) -> bool {
+        self.0.len() > 1
+    }
+
     /// Whether it is the output, or a part of it.
     pub(super) fn is_output(&self) -> bool {
         self.0.iter().any(|name| role(name) == Some(Role::Output))
@@ -102,7 +115,7 @@ impl Field {
 
     /// Whether it is an element of a list inside a record.
     pub(super) fn is_element(&self) -> bool {
-        self.0.len() > 1 && self.name().parse::<usize>().is_ok()
+        self.is_nested() && self.name().parse::<usize>().is_ok()
     }
 }
 
@@ -139,6 +152,13 @@ pub(super) fn time(value: &Value) -> Option<f64> {
 /// Whether a value is what Go writes for a field that was not set.
 pub(super) fn is_empty(value: &Value) -> bool {
     value.is_null() || *value == false || *value == 0 || *value == ""
+}
+
+/// Formats the first few values of a field.
+pub(super) fn describe_values(values: &[&Value]) -> String {
+    let shown = Vec::from_iter(values.iter().take(VALUES_MAX).map(|it| describe_value(it)));
+    let more = if values.len() > VALUES_MAX { ", …" } else { "" };
+    shown.join(", ") + more
 }
 
 /// Refines the reader's role for data: `response_value` holds some, and `request_id` does not.

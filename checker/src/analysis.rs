@@ -18,6 +18,7 @@ mod outages;
 mod outcome;
 mod proof_errors;
 mod readings;
+mod recheck;
 mod run;
 mod run_warnings;
 mod system_file;

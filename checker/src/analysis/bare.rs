@@ -13,8 +13,9 @@ use checker_run_checks::incidents::incidents;
 use checker_timeline::demands::Demands;
 
 use super::error::Error;
-use super::evaluate::check_history;
+use super::evaluate::evaluate;
 use super::outcome::Analysis;
+use super::recheck::recheck;
 use super::{ambiguity, readings};
 use crate::prepare;
 use crate::settings::Settings;
@@ -54,7 +55,7 @@ fn confirm_by_rival(
 ) -> Result<Analysis, Error> {
     let Rival { model, options, evidence, flags } = rival;
     let settings = Settings { options, ..settings.clone() };
-    let Ok(other) = check_history(history, path, model, &settings) else {
+    let Some(other) = recheck(history, model, &settings, None) else {
         return Ok(analysis); // A model that cannot read the history is the wrong one.
     };
     if other.of_model().verdict == Verdict::Invalid {
@@ -110,7 +111,7 @@ fn check(
     let rows = history.rows.clone();
     read_outputs(&mut history, choice.model, settings).map_err(wrong)?;
     let chosen = Settings { options: choice.options.clone(), ..settings.clone() };
-    let mut checked = check_history(&history, path, choice.model, &chosen)?;
+    let mut checked = evaluate(&history, path, choice.model, &chosen, None)?;
 
     // A file that may have been misread gets an error instead of a verdict.
     let with_advice = |mut cause: String| {

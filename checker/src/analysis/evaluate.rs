@@ -19,19 +19,6 @@ use crate::checks::{self, Input, Run};
 use crate::prepare;
 use crate::settings::Settings;
 
-/// Checks a history that is not part of a run.
-pub(super) fn check_history(
-    history: &History,
-    path: &Path,
-    model: Model,
-    settings: &Settings,
-) -> Result<Analysis, Error> {
-    if let Some(reason) = settings.options.initial.unknown_key(history, model) {
-        return Err(Error::Operation { path: path.into(), reason });
-    }
-    evaluate(history, path, model, settings, None)
-}
-
 /// Checks the history that was read from `path`, alone or as that of a run.
 pub(super) fn evaluate(
     history: &History,
@@ -40,6 +27,12 @@ pub(super) fn evaluate(
     settings: &Settings,
     run: Option<&Run>,
 ) -> Result<Analysis, Error> {
+    if run.is_none()
+        && let Some(reason) = settings.options.initial.unknown_key(history, model)
+    {
+        return Err(Error::Operation { path: path.into(), reason });
+    }
+
     // Readers keep what a line says. Only the model decides what it means.
     let prepared = prepare(history, path, model, settings)?;
     let mut input = Input::new(history, &prepared, settings);

@@ -7,20 +7,26 @@
 use std::collections::BTreeSet;
 
 use checker_base::history::History;
+use checker_base::models::Model;
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_timeline::lost_responses::hit_operations;
 
 use super::judgement::Judgement;
+use super::recheck::recheck;
+use crate::checks::Run;
+use crate::settings::Settings;
 
 const STEP: &str = "This is a violation only because a client believed a status that Faultline \
     injected. It is no bug if the server sends that status only for requests that it has not applied.";
 
-/// Marks the violations that disappear if such failures count as *info*. `check` checks a history.
+/// Marks the violations that disappear if such failures count as *info*.
 pub(super) fn mark(
     verdict: &mut Judgement,
     history: &History,
-    check: impl FnOnce(&History) -> Option<Judgement>,
+    model: Model,
+    settings: &Settings,
+    run: &Run,
 ) {
     if verdict.first_fingerprint().is_none() {
         return;
@@ -33,9 +39,9 @@ pub(super) fn mark(
 
     let mut cautious = history.clone();
     cautious.make_indefinite(&believers);
-    let Some(without_belief) = check(&cautious) else { return };
+    let Some(without_belief) = recheck(&cautious, model, settings, Some(run)) else { return };
     for report in &mut verdict.checks {
-        if let Some(other) = without_belief.check(&report.name) {
+        if let Some(other) = without_belief.judgement.check(&report.name) {
             mark_vanished(report, other);
         }
     }

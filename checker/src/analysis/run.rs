@@ -39,13 +39,7 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
 
     // This alone decides the verdict.
     let mut checked = evaluate(&history, &path, model, &settings, Some(&run))?;
-    let check = &|changed: &History| {
-        let mut settings = settings.clone();
-        settings.certify = false;
-        settings.measure_power = false;
-        evaluate(changed, &path, model, &settings, Some(&run)).ok().map(|it| it.judgement)
-    };
-    let doubts = Doubts { history: &history, model, settings: &settings, run: &run, check };
+    let doubts = Doubts { history: &history, model, settings: &settings, run: &run };
     let clients = doubts.apply(&mut checked.judgement);
 
     // The rest explains the verdict, and says what it is worth. Both refer to incidents.
@@ -55,7 +49,7 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
         run_warnings::add(&mut checked.judgement, &history, &run);
     }
     lost_responses::explain(&mut checked.judgement, &history);
-    injected_statuses::mark(&mut checked.judgement, &history, check);
+    injected_statuses::mark(&mut checked.judgement, &history, model, &settings, &run);
     outages::explain(&mut checked.judgement, directory, &history);
     checked.coverage = coverage::reached(&history, &run.traces);
     Ok(checked)

@@ -17,6 +17,7 @@ use checker_timeline::demands::ClientKind;
 
 use super::ambiguity;
 use super::judgement::Judgement;
+use super::recheck::recheck;
 use crate::checks::{Class, Run};
 use crate::settings::Settings;
 
@@ -26,8 +27,6 @@ pub(super) struct Doubts<'a> {
     pub(super) model: Model,
     pub(super) settings: &'a Settings,
     pub(super) run: &'a Run,
-    /// Checks the run again with another history.
-    pub(super) check: &'a dyn Fn(&History) -> Option<Judgement>,
 }
 
 /// Whether the clients of a run could tell when the system served.
@@ -60,6 +59,10 @@ impl Doubts<'_> {
         Clients::Worked
     }
 
+    fn judge(&self, changed: &History) -> Option<Judgement> {
+        recheck(changed, self.model, self.settings, Some(self.run)).map(|it| it.judgement)
+    }
+
     /// Withdraws the violations that disappear if the failures of one kind of operation count as
     /// *info*. With `ok: status == 200` and `fail: status != 200`, for example, a server that
     /// responds with 204 seems to apply every write that it refuses.
@@ -76,7 +79,7 @@ impl Doubts<'_> {
 
         let mut cautious = self.history.clone();
         cautious.make_indefinite(&failures);
-        let Some(without_failures) = (self.check)(&cautious) else { return };
+        let Some(without_failures) = self.judge(&cautious) else { return };
         let cause = format!("that rests on the rules for `{}`", name(attempt.f()));
         for check in verdict.checks.iter_mut().filter(|it| it.verdict == Verdict::Invalid) {
             let other = without_failures.check(&check.name);
@@ -89,7 +92,7 @@ impl Doubts<'_> {
     /// Reports a response that no rule covers, if its likely meaning changes the result of a check.
     fn report_decisive_response(&self, verdict: &mut Judgement) {
         for reading in ambiguity::without_rule(self.history, self.model, self.settings) {
-            let Some(other) = (self.check)(&reading.history) else { continue };
+            let Some(other) = self.judge(&reading.history) else { continue };
             let Some(consequence) = difference(verdict, &other) else { continue };
             let exchanges = Exchanges::of(self.history);
             let operations = reading.places.iter().map(|place| self.history.view(*place));

@@ -25,7 +25,6 @@ mod units;
 mod updates;
 mod values;
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use checker_base::history::{
@@ -39,8 +38,8 @@ use checker_base::text::describe_value;
 use checker_base::verdict::Verdict;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::evaluate::check_history;
 use super::outcome::Analysis;
+use super::recheck::recheck;
 use crate::settings::Settings;
 
 /// Many unknown outcomes make a search slow, and asking for a map is better than waiting.
@@ -334,11 +333,9 @@ impl<'a> Case<'a> {
     /// Returns the verdict of another reading. It is unknown if the model rejects that reading.
     fn check(&self, other: &History, time_max: Duration) -> Verdict {
         let mut settings = self.settings.clone();
-        settings.certify = false;
-        settings.measure_power = false;
         settings.limits.time = self.time_left().min(time_max);
-        let evaluated = check_history(other, Path::new(""), self.model, &settings);
-        evaluated.map_or(Verdict::Unknown, |checked| checked.of_model().verdict)
+        recheck(other, self.model, &settings, None)
+            .map_or(Verdict::Unknown, |it| it.of_model().verdict)
     }
 
     /// Returns the reading of a possible refusal that is most likely to reverse the verdict. A pass

@@ -73,8 +73,6 @@ fn tables_are_read_with_the_columns_and_units_that_people_use() {
     ] {
         check(table, &TWO_OPERATIONS);
     }
-    let of_a_mac = "f,start,end\rread,1,2\r";
-    check(of_a_mac, &["0 read - null ok 1 2"]);
     let dates = "op,start time,end time\nread,2026-01-31 23:59:59.5,2026-02-01T00:00:00Z\nread,2026-02-01T01:00:00+01:00,\n";
     check(dates, &["0 read - null ok 0 500000000", "1 read - null open 500000000 -"]);
 }

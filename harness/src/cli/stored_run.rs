@@ -59,12 +59,13 @@ impl StoredRun {
         let plant = plant.map_err(|error| wrong("run.json", &error))?;
         let schedule_text = read_text(&dir.join("schedule.jsonl"), RECORDED_MIB_MAX)
             .map_err(|error| wrong("schedule.jsonl", &error) + "; " + needed)?;
-        let schedule =
+        let mut schedule =
             Schedule::again(&schedule_text).map_err(|error| wrong("schedule.jsonl", &error))?;
         if trust == Trust::Start {
             sealed::restore(&dir);
         }
         let workload = workload(&dir, &info, &schedule, trust)?;
+        schedule.upgrade(&workload, info.seed);
         if workload.is_detached() {
             return Err("a run of `faultline up` cannot be repeated: run your test again".into());
         }

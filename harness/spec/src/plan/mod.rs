@@ -18,6 +18,7 @@ mod replay;
 mod resolve;
 mod schedule;
 mod swarm;
+mod upgrade;
 
 pub use budget::Damage;
 pub use clock::clock_change;

@@ -17,7 +17,7 @@ pub const TIMES: &str = "log-times";
 pub struct LineTimes(Vec<(usize, u64)>);
 
 impl LineTimes {
-    /// Reads them, unless they are missing or damaged. Older runs have none.
+    /// Reads them, unless they are missing or damaged.
     pub fn read(log: &Path) -> Option<Self> {
         let text = read(&times_of(log)).ok()?;
         let entry = |line: &str| {

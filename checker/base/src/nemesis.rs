@@ -7,10 +7,12 @@
 mod end_cause;
 mod lines;
 mod process_end;
+mod upgrade;
 
 pub use self::end_cause::{EndCause, reports_memory_error};
 pub use self::lines::{FaultLine, NodeLine, Note};
 pub use self::process_end::ProcessEnd;
+pub(crate) use self::upgrade::upgrade;
 
 /// What is recorded as unsupported when a node exits with an `EINTR` that the harness may cause.
 pub const INTERRUPTED_CALLS: &str = "signals during intercepted calls (EINTR)";

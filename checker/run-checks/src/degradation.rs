@@ -218,7 +218,8 @@ impl Degradation<'_> {
         })
     }
 
-    /// Reads why the harness stopped its clients.
+    /// Reads why the harness stopped its clients. A shortfall that it waited for in vain counts,
+    /// even if the comparison of the whole history shows none.
     fn end_of_last_wait(&self, scope: Scope, host: &Host) -> Option<Finding> {
         let (time, throughput) = Throughput::of(self.history)?;
         let (text, outcome) = match throughput {
@@ -229,7 +230,7 @@ impl Degradation<'_> {
                 let text = format!("back at {percent} or more of the baseline, {baseline:.1}/s");
                 (text, Outcome::Reached)
             }
-            Throughput::Below { of, baseline, successes, waited_ns } => {
+            Throughput::Below { baseline, successes, waited_ns } => {
                 let from = time.saturating_sub(waited_ns);
                 // A system that has recovered would have had those successes within this time.
                 let enough = successes as f64 / (scope.fraction(self.demands) * baseline);
@@ -237,10 +238,9 @@ impl Degradation<'_> {
                     return None;
                 }
                 let text = format!(
-                    "after the heal, {:.1} {} succeeded per second for {}; the baseline was \
+                    "after the heal, {:.1} operations succeeded per second for {}; the baseline was \
                      {baseline:.1}",
                     1e9 * successes as f64 / waited_ns as f64,
-                    of.name(),
                     duration(waited_ns),
                 );
                 let limit_from =

@@ -289,11 +289,7 @@ impl Injections {
 
 /// Returns the numbers of the rules that a swarm left out entirely.
 fn rules_left_out(swarm: FaultLine<&Value>) -> Vec<usize> {
-    if let Ok(rules) = Vec::deserialize(swarm.rules_left_out()) {
-        return rules;
-    }
-    // Older histories have only words: `rule 3`, or `kill of rule 3` for one of its alternatives.
-    swarm.left_out().filter_map(|words| words.strip_prefix("rule ")?.parse().ok()).collect()
+    Vec::deserialize(swarm.rules_left_out()).unwrap_or_default()
 }
 
 /// What a pass must not hide: an operator's help, faults beyond the budget, late ones, and what a

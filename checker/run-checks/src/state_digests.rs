@@ -45,8 +45,6 @@ struct Digest<'a> {
     applied: Option<u64>,
     digest: Cow<'a, str>,
     time: u64,
-    /// Whether it is recorded again while it stays the same, and not only when it changes.
-    is_periodic: bool,
 }
 
 /// Compares the digests of a history and of the traces of a run. A slow host exempts a node that is
@@ -179,7 +177,6 @@ fn read(event: &Event) -> Option<Digest<'_>> {
         applied,
         digest,
         time: event.time,
-        is_periodic: event.value["periodic"] == true,
     })
 }
 
@@ -229,7 +226,6 @@ fn traced(trace: &Trace) -> impl Iterator<Item = Digest<'_>> {
             applied: Some(index),
             digest: state.to_string().into(),
             time: line.time,
-            is_periodic: false,
         }),
         _ => None,
     })

@@ -69,11 +69,7 @@ impl<'a> Unknown<'a> {
         let Some(host) = unknown_checks(self.run).find(|it| Class::of(it) == Class::Host) else {
             return false;
         };
-        match &host.attachments.affected {
-            Some(checks) => checks.contains(&check.name),
-            // Older verdicts blame the host for all checks.
-            None => true,
-        }
+        host.attachments.affected.iter().flatten().any(|name| *name == check.name)
     }
 
     /// Whether nothing in the run points to a bug, so that another attempt may take its place.

@@ -151,7 +151,7 @@ pub(crate) fn running_nodes(history: &History) -> Vec<(u64, BTreeSet<String>)> {
     periods(history).into_iter().map(running).collect()
 }
 
-/// The conditions at a moment. Older histories do not record them.
+/// The conditions at a moment, if the history records any.
 pub fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
     let before = periods_of_faults(history).into_iter().take_while(|period| period.from <= time);
     before.last().map(|period| period.conditions)

@@ -18,7 +18,7 @@ pub enum Role {
     NoResponse,
 }
 
-/// The changes of each node's role, in order. Older runs recorded none.
+/// The changes of each node's role, in order.
 pub struct Roles<'a>(BTreeMap<&'a str, Vec<(u64, Role)>>);
 
 impl<'a> Roles<'a> {

@@ -76,7 +76,7 @@ pub struct Execution {
     pub has_ok_output: bool,
     /// Whether a fault made one of its file operations fail.
     pub had_disk_error: bool,
-    /// Whether it ran during an incident. Older histories do not say.
+    /// Whether it ran during an incident, if that is known.
     pub in_incident: Option<bool>,
     /// Whether its command had requested a fault. Such a command is not started after the heal.
     pub requested_fault: bool,

@@ -39,14 +39,13 @@ impl<'a> Symptom<'a> {
         (self.node.split(" (").next().unwrap_or_default(), self.incarnation)
     }
 
-    /// Whether the process ended by a memory error. Of an older run, only the status says that.
+    /// Whether the process ended by a memory error.
     pub fn died_of_memory_error(&self) -> bool {
-        let by_status = self.evidence.end().as_ref().map(EndCause::of_status);
-        self.evidence.end_cause().or(by_status) == Some(EndCause::MemoryError)
+        self.evidence.end_cause() == Some(EndCause::MemoryError)
     }
 
     /// Whether it is a memory error, or a line about one. A line that a living process printed has
-    /// no recorded cause, and neither has an exit in an older run.
+    /// no recorded cause.
     pub fn shows_memory_error(&self) -> bool {
         let mut lines = self.lines().chain(self.crash_lines());
         let is_unread = self.evidence.end_cause().is_none();

@@ -1,5 +1,7 @@
 //! The verdict that a run has stored.
 
+mod upgrade;
+
 use std::path::Path;
 
 use anyhow::Context;
@@ -13,6 +15,6 @@ pub fn read_verdict(directory: &Path) -> anyhow::Result<Option<Judgement>> {
         return Ok(None);
     }
     let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
-    let verdict = text.and_then(|text| Ok(serde_json::from_str(&text)?));
+    let verdict = text.and_then(|text| Ok(upgrade::upgrade(serde_json::from_str(&text)?, directory)?));
     verdict.map(Some).with_context(|| format!("{}", path.display()))
 }

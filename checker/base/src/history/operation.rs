@@ -112,7 +112,7 @@ pub(crate) fn is_change(f: &str) -> bool {
 #[derive(Clone, Debug, Default)]
 pub struct History {
     pub(crate) operations: Vec<Operation>,
-    pub(super) nemesis: Vec<Event>,
+    pub(crate) nemesis: Vec<Event>,
     /// Operations that ended *info*: the index of each and the position of its completion, in the
     /// order of the completions.
     pub(super) infos: Vec<(u32, u32)>,

@@ -27,6 +27,7 @@ use crate::history::read::formats::chunk::{Input, Source};
 use crate::history::read::formats::{edn_events, json_lines, log};
 use crate::history::read::syntax::text::Text;
 use crate::history::{Error, History, ReadOptions, Tuples};
+use crate::nemesis;
 
 impl History {
     /// Reads a history and pairs its events. Detects the form from the content: JSON, EDN, Jepsen's
@@ -52,7 +53,7 @@ impl History {
         }
         let opened = open::file(path, &options.limits, &options.fields);
         let (form, input) = opened.map_err(|source| Error::Io { path: path.into(), source })?;
-        read_form(form, input, options, path)
+        read_form(form, input, options, path).map(upgraded)
     }
 
     /// Like [`History::read_with`], from bytes in memory. Error messages show the name.
@@ -60,7 +61,13 @@ impl History {
         let (form, input) =
             open::bytes(bytes).map_err(|source| Error::Io { path: name.into(), source })?;
         read_form(form, input, &ReadOptions { tuples, ..ReadOptions::default() }, name)
+            .map(upgraded)
     }
+}
+
+fn upgraded(mut history: History) -> History {
+    history.nemesis.iter_mut().for_each(nemesis::upgrade);
+    history
 }
 
 /// Chooses the reader for a form. An unknown form is tried as JSON lines.

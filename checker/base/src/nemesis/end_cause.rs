@@ -11,8 +11,7 @@ const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
 /// The names of the sanitizers, without the suffix `Sanitizer`.
 const SANITIZERS: [&str; 6] =
     ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
-/// The headers with which runtimes and glibc report a memory error or a data race. The verdicts of
-/// stored runs depend on them, so a new one belongs in the harness's formats of crash reports.
+/// The headers with which runtimes and glibc report a memory error or a data race.
 const MEMORY_ERRORS: [&str; 11] = [
     // It follows reports that may have come long before the exit.
     "ThreadSanitizer: reported ",

@@ -195,13 +195,17 @@ impl<'a> FaultLine<&'a Value> {
     }
 }
 
-impl NodeLine<&Value> {
+impl<'a> NodeLine<&'a Value> {
+    pub(super) fn of_value(value: &'a Value) -> Self {
+        Self(value)
+    }
+
     /// Reads how the process ended, from `status`.
     pub fn end(self) -> Option<ProcessEnd> {
         self.status().map(ProcessEnd::parse)
     }
 
-    /// Reads why the process ended. Releases up to 570dc957 did not record that.
+    /// Reads why the process ended.
     pub fn end_cause(self) -> Option<EndCause> {
         EndCause::deserialize(&self.0["end_cause"]).ok()
     }

@@ -60,7 +60,7 @@ pub struct CheckReport {
 /// other checks, so that its readers need not ask for the name of a check.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Attachments {
-    /// Of the check `host`: the checks that a slow host made unknown. Older runs do not say.
+    /// Of the check `host`: the checks that a slow host made unknown.
     pub affected: Option<Vec<String>>,
     /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
     pub skipped: Vec<CheckReport>,

@@ -41,7 +41,7 @@ pub(super) fn check(
 
 /// Returns for each queue the event at which the earliest publish began whose message the old
 /// consumers still held: they had got it, and it came again after they were closed. Their ack may
-/// have been lost, and the consumers of 570dc957 never sent one for a message that they forgot.
+/// have been lost, or never sent.
 fn earliest_held(traffic: &Traffic<'_>, messages: &ByMessage<'_>, replaced: u64) -> Vec<u32> {
     let mut earliest = vec![NEVER; traffic.queues.len()];
     for copies in messages.iter() {

@@ -40,7 +40,7 @@ impl<'a> Set<'a> {
             describe_interval(lacking)
         ));
         let gap = self.describe_gap(element, lacking);
-        // Released fingerprints end in `: known`, here and below.
+        // Fingerprints end in `: known`, here and below.
         let fingerprint = if is_on_one_node {
             fingerprint!("element {words} is lost on {}: known", reader_in_fingerprint(lacking))
         } else {

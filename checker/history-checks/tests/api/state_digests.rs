@@ -107,7 +107,7 @@ fn digests_of_traces_and_of_the_history_are_compared() {
 fn single_difference_passes_only_if_the_run_shows_a_compaction() {
     let round = |index: u64, hashes: [&str; 2]| {
         let sample = |(hash, node)| {
-            let value = format!(r#"{{"applied":{index},"digest":"{hash}","periodic":true}}"#);
+            let value = format!(r#"{{"applied":{index},"digest":"{hash}"}}"#);
             format!("nemesis x digest-sample {value} {node};")
         };
         String::from_iter(hashes.into_iter().zip(["n1", "n2"]).map(sample))

@@ -111,7 +111,7 @@ fn advice(failures: &[&Execution]) -> Option<String> {
             `drivers_may_fail: during-incidents` to `workload`. That excuses no crash.";
         return Some(advice.into());
     };
-    // Older histories do not record incidents.
+    // An execution that met no faults says nothing about incidents.
     outside.in_incident?;
     Some(format!(
         "The failure at {} was outside any incident. If its error is harmless, allow it with \

@@ -63,13 +63,7 @@ fn has_served_since(history: &History, refusal: &Event, until: u64) -> bool {
 
 /// Whether a refusal is a fault that never heals.
 fn is_lasting(refusal: &Event) -> bool {
-    let line = FaultLine::of(refusal);
-    match (line.lasting(), line.what()) {
-        (Some(is_lasting), _) => is_lasting,
-        // Older histories say only what was refused.
-        (None, Some(what)) => nemesis::is_lasting(what),
-        (None, None) => false,
-    }
+    FaultLine::of(refusal).lasting() == Some(true)
 }
 
 fn describe(refusals: &[&Event]) -> Option<String> {

@@ -26,7 +26,7 @@ struct Line {
 }
 
 impl NodeLines {
-    /// Reads the logs of a run. Those of old runs have no times, and are left out.
+    /// Reads the logs of a run. Those without times are left out.
     pub(super) fn read(run: &Path) -> Self {
         let mut all = Self::default();
         for name in logs::names(run) {

@@ -51,9 +51,7 @@ impl<'a> Differences<'a> {
 
     /// Adds consecutive comparisons in which two replicas differed.
     fn add(&mut self, series: &[Comparison<'a>]) {
-        if let [[_, later]] = series
-            && later.is_periodic
-        {
+        if series.len() == 1 {
             self.unconfirmed += 1;
             return;
         }
@@ -109,7 +107,6 @@ mod tests {
                     applied: Some(index),
                     digest: sample[1..].into(),
                     time: 0,
-                    is_periodic: true,
                 });
             }
         }
@@ -130,17 +127,5 @@ mod tests {
         assert!(have_diverged(&["1a 1a 1a", "1a 1a 1x", "1a 1a 1x", "1a 1a 1a"]));
         assert!(have_diverged(&["1a 1a 1x", "1b 1b 1y", "2c 2c 2c"]));
         assert!(have_diverged(&["1a 1a --", "2b 2b 1x", "3c 3c 2y"]));
-    }
-
-    #[test]
-    fn single_difference_counts_if_only_changes_were_recorded() {
-        let sample = |node: &'static str| Digest {
-            node,
-            applied: Some(1),
-            digest: node.into(),
-            time: 0,
-            is_periodic: false,
-        };
-        assert_eq!(Differences::among(&[&sample("n1"), &sample("n2")]).confirmed.len(), 1);
     }
 }

@@ -23,25 +23,12 @@ pub enum Throughput {
     },
     /// It stayed below for as long as the clients went on.
     Below {
-        /// The rate that did.
-        #[serde(default)]
-        of: Counted,
         baseline: f64,
         /// The successes during the wait.
         successes: u64,
         /// The length of the wait, which ends with the line.
         waited_ns: u64,
     },
-}
-
-/// The operations that a rate counts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Counted {
-    #[default]
-    Operations,
-    /// The harness does not write this.
-    Writes,
 }
 
 impl Throughput {
@@ -61,15 +48,6 @@ impl Throughput {
                 Self::Reached { baseline, shortfall: true }
             }
             _ => self,
-        }
-    }
-}
-
-impl Counted {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Operations => "operations",
-            Self::Writes => "writes",
         }
     }
 }

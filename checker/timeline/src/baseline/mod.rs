@@ -32,7 +32,7 @@ mod tracker;
 
 pub use self::calm::{Calm, Level};
 pub use self::clients::{Ending, Request};
-pub use self::line::{Counted, Throughput};
+pub use self::line::Throughput;
 pub use self::margins::Measure;
 pub use self::miss::Miss;
 pub use self::replay::{calms, calms_in};

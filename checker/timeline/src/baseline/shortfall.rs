@@ -74,7 +74,6 @@ impl Shortfall {
             return None;
         }
         Some(Throughput::Below {
-            of: super::Counted::Operations,
             baseline: self.before.rate(),
             successes: self.during.served,
             waited_ns: self.during.length,

@@ -31,7 +31,7 @@ pub(super) struct Noise {
     cpus: Cpus,
 }
 
-/// The fractions of an interval for which threads waited for a CPU. Older histories lack them.
+/// The fractions of an interval for which threads waited for a CPU.
 #[derive(Debug, Default, Deserialize)]
 struct Cpus {
     /// The sum over the threads of the harness, for each CPU.
@@ -107,7 +107,7 @@ impl Noise {
         self.to.saturating_sub(self.from) as f64
     }
 
-    /// The oldest histories have only the waits of the harness.
+    /// Without the waits of single threads, those of the harness stand in.
     pub(super) fn longest_wait(&self) -> f64 {
         self.cpus.longest.unwrap_or(self.cpus.waited)
     }

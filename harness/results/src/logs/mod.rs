@@ -108,17 +108,11 @@ impl MergedLog {
         lines_max: usize,
     ) -> anyhow::Result<Self> {
         let history = History::read(&run.join("history.jsonl"))?;
-        let verdict = verdict.unwrap_or_else(|| {
-            let faults = checker::timeline::faults::faults(&history);
-            let mut verdict = Judgement::of_checks(Vec::new());
-            verdict.verdict = Verdict::Unknown;
-            verdict.faults = faults;
-            verdict
-        });
+        let verdict = verdict.unwrap_or_else(|| without_checks(&history));
         let mut caveats = Vec::new();
         let traces = read_traces(&run.join("trace"), &mut caveats);
         let mut log =
-            Self::of(run, info, &with_incidents(&verdict, &history), &history, &traces, lines_max);
+            Self::of(run, info, &verdict, &history, &traces, lines_max);
         log.caveats.extend(caveats);
         Ok(log)
     }
@@ -252,12 +246,12 @@ impl Source {
     }
 }
 
-/// Adds the incidents to a verdict that an older version has stored.
-pub(crate) fn with_incidents<'a>(verdict: &'a Judgement, history: &History) -> Cow<'a, Judgement> {
-    let mut verdict = Cow::Borrowed(verdict);
-    if verdict.incidents.is_empty() && !verdict.faults.is_empty() {
-        verdict.to_mut().incidents = incidents::incidents(history, &Demands::of(history));
-    }
+/// Stands in for the verdict of a run that failed or still goes on.
+fn without_checks(history: &History) -> Judgement {
+    let mut verdict = Judgement::of_checks(Vec::new());
+    verdict.verdict = Verdict::Unknown;
+    verdict.faults = checker::timeline::faults::faults(history);
+    verdict.incidents = incidents::incidents(history, &Demands::of(history));
     verdict
 }
 

@@ -70,7 +70,7 @@ impl Sampler {
             // response differs.
             if first == second {
                 let value =
-                    json!({ "digest": first.value, "applied": first.index, "periodic": true });
+                    json!({ "digest": first.value, "applied": first.index });
                 let line = Line::nemesis(DIGEST_SAMPLE, value);
                 self.recorder.record(Line { node: Some(self.node.clone()), ..line });
             }

@@ -48,7 +48,7 @@ pub(super) use self::runs::page as runs_page;
 pub(super) use self::search::search;
 pub(super) use self::unfinished::page as unfinished_page;
 use super::word;
-use crate::logs::{LINES_IN_REPORTS, MergedLog, with_incidents};
+use crate::logs::{LINES_IN_REPORTS, MergedLog};
 use crate::story::Story;
 
 const STYLE: &str = include_str!("style.css");
@@ -87,7 +87,6 @@ pub(super) fn page(
     options: &ReadOptions,
 ) -> anyhow::Result<String> {
     let run_data = RunData::read(path, options)?;
-    let run_verdict = &*with_incidents(run_verdict, &run_data.history);
     let log = info.map(|info| {
         MergedLog::of(
             path,

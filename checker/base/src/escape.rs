@@ -1,4 +1,4 @@
-//! Formats untrusted names and values.
+//! Escapes and shortens untrusted text, for the checker and the harness.
 //!
 //! Keys, values and names come from histories, so they may hold anything. Everything that shows
 //! them goes through [`name`] or [`describe_value`], which escape whatever could start a new line,
@@ -28,7 +28,7 @@ pub fn describe_value(value: &Value) -> String {
         }
         other => other.to_string(),
     };
-    match split_long(&text, VALUE_MAX) {
+    match split_long(&text, VALUE_MAX / 2, VALUE_MAX / 2) {
         None => escaped(&text),
         Some((first, missing, last)) => {
             format!("{}… {missing} more characters …{}", escaped(&first), escaped(&last))
@@ -39,7 +39,8 @@ pub fn describe_value(value: &Value) -> String {
 /// Formats the name of a key, a node or a function, safe to print anywhere. Plain names stay as
 /// they are; a name with white space or unprintable characters is quoted and escaped.
 pub fn name(text: &str) -> String {
-    let is_plain_character = |character: char| !character.is_whitespace() && !is_unsafe(character);
+    let is_plain_character =
+        |character: char| !character.is_whitespace() && is_printable(character);
     let is_short = text.chars().nth(STRING_MAX).is_none();
     let is_plain = !text.is_empty() && is_short && text.chars().all(is_plain_character);
     if is_plain { text.into() } else { quoted(text) }
@@ -47,7 +48,7 @@ pub fn name(text: &str) -> String {
 
 fn quoted(text: &str) -> String {
     let json = |text: &str| escaped(&Value::from(text).to_string());
-    match split_long(text, STRING_MAX) {
+    match split_long(text, STRING_MAX / 2, STRING_MAX / 2) {
         None => json(text),
         Some((first, missing, last)) => {
             format!("{}… {missing} more characters …{}", json(&first), json(&last))
@@ -55,13 +56,21 @@ fn quoted(text: &str) -> String {
     }
 }
 
-/// Splits a text of more than `max` characters into its beginning, the number of characters to
-/// leave out, and its end.
-fn split_long(text: &str, max: usize) -> Option<(String, usize, String)> {
-    let missing = text.chars().count().checked_sub(max).filter(|missing| *missing > 0)?;
-    let first = text.chars().take(max / 2).collect();
-    let last = text.chars().skip(max / 2 + missing).collect();
-    Some((first, missing, last))
+/// Returns at most `chars_max` characters of a text. An ellipsis among them marks a longer one.
+pub fn shortened(text: &str, chars_max: usize) -> String {
+    if text.chars().nth(chars_max).is_none() {
+        return text.into();
+    }
+    text.chars().take(chars_max.saturating_sub(1)).chain(['…']).collect()
+}
+
+/// Splits a text of more than `first + last` characters into that many of its beginning, the number
+/// of characters to leave out, and that many of its end.
+pub fn split_long(text: &str, first: usize, last: usize) -> Option<(String, usize, String)> {
+    let missing = text.chars().count().checked_sub(first + last).filter(|missing| *missing > 0)?;
+    let beginning = text.chars().take(first).collect();
+    let end = text.chars().skip(first + missing).collect();
+    Some((beginning, missing, end))
 }
 
 /// Formats a value that people may copy: whole if it is not too long.
@@ -73,33 +82,33 @@ pub fn whole_value(value: &Value) -> String {
 /// The most bytes of a value that people may copy.
 const COPIED_MAX: usize = 4_000;
 
-/// Replaces every unsafe character by its escape sequence, as in JSON.
+/// Replaces every character that does not print by its code, as in JSON.
 pub fn escaped(text: &str) -> String {
-    let escape = |character: char| {
-        if is_unsafe(character) {
-            format!("\\u{:04x}", u32::from(character))
-        } else {
-            character.into()
-        }
-    };
-    text.chars().map(escape).collect()
+    let mut shown = String::with_capacity(text.len());
+    text.chars().for_each(|character| push_escaped(&mut shown, character));
+    shown
 }
 
-/// Whether a character controls a terminal, ends a line, is invisible or changes the direction of
-/// the text.
-fn is_unsafe(character: char) -> bool {
-    character.is_control()
-        || matches!(
-            character,
-            '\u{ad}'
-                | '\u{61c}'
-                | '\u{200b}'..='\u{200f}'
-                | '\u{2028}'..='\u{202e}'
-                | '\u{2060}'..='\u{206f}'
-                | '\u{feff}'
-                | '\u{fff9}'..='\u{fffb}'
-                | '\u{e0000}'..='\u{e007f}'
-        )
+/// Appends a character if it prints, else its code.
+pub fn push_escaped(shown: &mut String, character: char) {
+    if is_printable(character) {
+        shown.push(character);
+        return;
+    }
+    for unit in character.encode_utf16(&mut [0; 2]) {
+        *shown += &format!("\\u{unit:04x}");
+    }
+}
+
+/// Whether a character prints as itself. Control, formatting (bidirectional overrides among them)
+/// and unassigned characters and unusual spaces do not.
+fn is_printable(character: char) -> bool {
+    if character.is_ascii() {
+        return !character.is_ascii_control();
+    }
+    // `escape_debug` knows the categories of Unicode. It escapes an accent only at the beginning of
+    // a text, so one letter goes before.
+    String::from_iter(['x', character]).escape_debug().nth(1) == Some(character)
 }
 
 #[cfg(test)]
@@ -128,10 +137,22 @@ mod tests {
             describe_value(&json!({ hostile: 1 })),
             describe_value(&json!(vec![hostile; 20])),
         ] {
-            assert!(!shown.chars().any(is_unsafe), "{shown:?}");
+            assert!(shown.chars().all(is_printable), "{shown:?}");
             assert!(shown.contains("PASS"), "{shown}");
         }
         assert_eq!(name("a\u{1b}[0m\nb"), r#""a\u001b[0m\nb""#);
+    }
+
+    #[test]
+    fn character_beyond_16_bits_is_escaped_as_json_reads_it() {
+        let shown = describe_value(&json!("tag\u{e0041}"));
+        assert_eq!(shown, r#""tag\udb40\udc41""#);
+    }
+
+    #[test]
+    fn shortened_text_has_its_ellipsis_within_the_limit() {
+        assert_eq!(shortened("äbcd", 3), "äb…");
+        assert_eq!(shortened("äbc", 3), "äbc");
     }
 
     #[test]

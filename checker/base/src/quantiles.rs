@@ -19,16 +19,9 @@ impl Quantiles {
     /// Computes the quantiles of times in any order.
     pub fn of(mut times: Vec<u64>) -> Self {
         times.sort_unstable();
-        let count = times.len();
-        let value = |fraction: f64| {
-            let rank = (fraction * count as f64).ceil() as usize;
-            times[rank.clamp(1, count) - 1]
-        };
-        let all = if count == 0 { &[][..] } else { &QUANTILES[..] };
-        Self {
-            count,
-            values: all.iter().map(|(name, fraction)| (*name, value(*fraction))).collect(),
-        }
+        let values =
+            QUANTILES.iter().filter_map(|(name, it)| Some((*name, quantile(&times, *it)?)));
+        Self { count: times.len(), values: values.collect() }
     }
 
     /// Returns a quantile by its name.
@@ -43,6 +36,12 @@ impl Quantiles {
         all.insert("count".into(), self.count.into());
         Value::Object(all)
     }
+}
+
+/// Returns a quantile of sorted values, if there are any.
+pub fn quantile<T: Copy>(sorted: &[T], fraction: f64) -> Option<T> {
+    let rank = (fraction * sorted.len() as f64).ceil() as usize;
+    sorted.get(rank.saturating_sub(1)).copied()
 }
 
 /// Whether there is a quantile of this name.

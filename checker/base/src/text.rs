@@ -1,17 +1,19 @@
 //! Formats operations, values and times for explanations.
 
+use std::fmt::Display;
+
 use serde_json::Value;
 
-pub use crate::escape::{describe_value, escaped, name, whole_value};
+pub use crate::escape::{describe_value, escaped, name, shortened, split_long, whole_value};
 use crate::history::{Client, Outcome, ValueId, Values, View};
 
 /// The most characters that are shown of an error.
 const ERROR_CHARS_MAX: usize = 400;
 
 /// Returns `1 leader`, `3 leaders` or `2 accesses`.
-pub fn counted(count: usize, noun: &str) -> String {
-    match count {
-        1 => format!("1 {noun}"),
+pub fn counted(count: impl Display, noun: &str) -> String {
+    match count.to_string().as_str() {
+        "1" => format!("1 {noun}"),
         _ if noun.ends_with('s') => format!("{count} {noun}es"),
         _ => format!("{count} {noun}s"),
     }

@@ -80,7 +80,7 @@ fn state_elsewhere(history: &History) -> Option<String> {
     let files = line.files().map(name).collect::<Vec<_>>().join(", ");
     let sign = match line.acknowledged() {
         Some(writes) => {
-            let writes = counted(writes as usize, "write");
+            let writes = counted(writes, "write");
             let instead = if files.is_empty() { files } else { format!(" (they wrote {files})") };
             format!(
                 "nodes acknowledged {writes} and wrote nothing to their data directories{instead}"

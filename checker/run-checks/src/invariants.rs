@@ -153,7 +153,7 @@ impl Totals {
     /// Says why the invariant was not evaluated for some samples, or for any.
     fn gap(&self) -> Option<String> {
         if let Some(error) = &self.error {
-            let samples = counted(self.errors as usize, "sample");
+            let samples = counted(self.errors, "sample");
             return Some(format!("could not be evaluated for {samples}: {}", printable(error)));
         }
         if self.evaluations > 0 {

@@ -172,12 +172,7 @@ fn read(event: &Event) -> Option<Digest<'_>> {
         Value::Null => None,
         index => Some(whole_number(index)?),
     };
-    Some(Digest {
-        node,
-        applied,
-        digest,
-        time: event.time,
-    })
+    Some(Digest { node, applied, digest, time: event.time })
 }
 
 /// Describes a line that has an error instead of a digest.

@@ -8,6 +8,7 @@ pub mod secrets;
 
 use std::fmt::{Display, Write};
 
+use checker_base::escape;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -46,16 +47,12 @@ fn escaped(text: &str, chars_max: usize) -> String {
 /// ends with its reason.
 pub fn shortened_within(text: &str, chars_max: usize) -> String {
     let text = &*secrets::masked(text);
-    let count = text.chars().count();
-    if count <= chars_max {
-        return escaped(text, chars_max);
-    }
     let first = chars_max / 4;
-    let mut beginning = String::new();
-    let mut end = String::new();
-    text.chars().take(first).for_each(|c| push_escaped(&mut beginning, c));
-    text.chars().skip(count - (chars_max - first)).for_each(|c| push_escaped(&mut end, c));
-    format!("{beginning}… ({} more characters) …{end}", count - chars_max)
+    let Some((beginning, missing, end)) = escape::split_long(text, first, chars_max - first) else {
+        return escaped(text, chars_max);
+    };
+    let [beginning, end] = [beginning, end].map(|part| escaped(&part, chars_max));
+    format!("{beginning}… ({missing} more characters) …{end}")
 }
 
 /// Sanitizes one of our messages, which may quote foreign text. Its line ends stay, and each line
@@ -175,33 +172,14 @@ pub fn html(text: &str) -> String {
     escaped
 }
 
-/// Appends a character if it prints, else its escape sequence in JSON.
+/// Appends a character if it prints, else its shortest escape sequence in JSON.
 fn push_escaped(shown: &mut String, c: char) {
-    if is_printable(c) {
-        shown.push(c);
-        return;
-    }
     match c {
         '\n' => shown.push_str("\\n"),
         '\r' => shown.push_str("\\r"),
         '\t' => shown.push_str("\\t"),
-        c => {
-            for unit in c.encode_utf16(&mut [0; 2]) {
-                let _ = write!(shown, "\\u{unit:04x}");
-            }
-        }
+        c => escape::push_escaped(shown, c),
     }
-}
-
-/// Whether a character prints as itself. Control, formatting (bidirectional overrides among them)
-/// and unassigned characters and unusual spaces do not.
-fn is_printable(c: char) -> bool {
-    if c.is_ascii() {
-        return !c.is_ascii_control();
-    }
-    // `escape_debug` knows the categories of Unicode. It escapes an accent only at the beginning of
-    // a text, so one letter goes before.
-    ['x', c].iter().collect::<String>().escape_debug().nth(1) == Some(c)
 }
 
 #[cfg(test)]

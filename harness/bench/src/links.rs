@@ -107,8 +107,7 @@ pub fn bench_links(plan: &LinksPlan) -> anyhow::Result<LinksTable> {
 
 pub(super) fn p50_and_p99(mut times: Vec<Duration>) -> (Duration, Duration) {
     times.sort_unstable();
-    let quantile = |fraction: f64| times[((times.len() - 1) as f64 * fraction) as usize];
-    (quantile(0.5), quantile(0.99))
+    [0.5, 0.99].map(|it| checker_base::quantiles::quantile(&times, it).unwrap_or_default()).into()
 }
 
 /// Pins this thread to a core, if the machine allows it.

@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
+use checker_base::quantiles::quantile;
 
 use super::processes::Usage;
 use super::{Client, Kind, System};
@@ -85,11 +86,10 @@ pub(super) async fn load<S: System>(
     }
 
     latencies.sort_unstable();
-    let quantile = |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize];
     Ok(LoadResult {
         per_second: latencies.len() as f64 / duration.as_secs_f64(),
-        p50: quantile(0.5),
-        p99: quantile(0.99),
+        p50: quantile(&latencies, 0.5).unwrap_or_default(),
+        p99: quantile(&latencies, 0.99).unwrap_or_default(),
         failed,
         cpu_per_operation: (after.cpu - before.cpu).div_f64(latencies.len() as f64),
         memory_bytes: after.memory_bytes,

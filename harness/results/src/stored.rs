@@ -15,6 +15,7 @@ pub fn read_verdict(directory: &Path) -> anyhow::Result<Option<Judgement>> {
         return Ok(None);
     }
     let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
-    let verdict = text.and_then(|text| Ok(upgrade::upgrade(serde_json::from_str(&text)?, directory)?));
+    let verdict =
+        text.and_then(|text| Ok(upgrade::upgrade(serde_json::from_str(&text)?, directory)?));
     verdict.map(Some).with_context(|| format!("{}", path.display()))
 }

@@ -108,8 +108,8 @@ impl Entry<'_> {
             return None;
         }
         let what = match (self.is_countable(), is_lower_bound) {
-            (true, false) => counted(*count as u64, kind),
-            (true, true) => format!("at least {}", counted(*count as u64, kind)),
+            (true, false) => counted(*count, kind),
+            (true, true) => format!("at least {}", counted(*count, kind)),
             (false, _) => kind.clone(),
         };
         // The nodes of a loss are those that last had the data.
@@ -157,12 +157,12 @@ impl std::fmt::Display for Entry<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let ViolationGroup { kind, count, located, nodes, from, to, is_loss, .. } = &self.group;
         let mut parts = vec![match count {
-            _ if self.is_countable() => counted(*count as u64, kind),
+            _ if self.is_countable() => counted(*count, kind),
             // A fingerprint with its gaps says less than the proof.
             _ if kind.contains('…') => {
-                format!("{} of {}", counted(*count as u64, "violation"), self.check)
+                format!("{} of {}", counted(*count, "violation"), self.check)
             }
-            _ => format!("{} of {} ({kind})", counted(*count as u64, "violation"), self.check),
+            _ => format!("{} of {} ({kind})", counted(*count, "violation"), self.check),
         }];
         let mut which = match (is_loss, located < count) {
             (true, _) => "last seen ".into(),

@@ -118,7 +118,7 @@ impl LogsArguments {
     }
 
     fn selection(&self, log: &MergedLog) -> anyhow::Result<Selection> {
-        let incidents = counted(log.incidents() as u64, "incident");
+        let incidents = counted(log.incidents(), "incident");
         let mut selection = match (self.around, self.incident) {
             (Some(Moment::Violation), _) => log
                 .around_violation

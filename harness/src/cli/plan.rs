@@ -79,7 +79,7 @@ fn heading(workload: &Workload, seed: u64) -> String {
         clients.count,
         clients.rate,
         duration_words(*duration),
-        counted(work.key_names().len() as u64, "key"),
+        counted(work.key_names().len(), "key"),
         work.kind.name(),
         mix.join(", ")
     )

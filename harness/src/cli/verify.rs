@@ -104,7 +104,7 @@ fn print(certificate: &Certificate, accepted: &Accepted, operations: usize) {
         _ => "valid,".to_string(),
     };
     let objects = counted((accepted.valid + accepted.invalid + accepted.unproved) as u64, "object");
-    let operations = counted(operations as u64, "operation");
+    let operations = counted(operations, "operation");
     out!("proved: {verdict} {objects}, {operations} ({model}, {consistency})");
     if accepted.unproved > 0 {
         out!("{} of the objects have no proof", accepted.unproved);

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use faultline_os::host_noise::quantile;
+use checker::quantiles::quantile;
 use faultline_run::cluster::ELECTION_TIMEOUT_MS;
 
 const SYNCS: usize = 5;
@@ -26,27 +26,25 @@ pub(super) fn sync(out: &Path) -> Result<String, String> {
         };
         (0..SYNCS).map(once).collect()
     };
-    let took =
+    let mut took: Vec<_> =
         attempt().map_err(|error| format!("cannot write to {}: {error}", place.display()))?;
-    Ok(format!(
-        "a small write is durable after {}, at most {}",
-        ms(quantile(&took, 50)),
-        ms(quantile(&took, 100))
-    ))
+    took.sort_unstable();
+    let [median, worst] = [0.5, 1.0].map(|it| quantile(&took, it).unwrap_or_default());
+    Ok(format!("a small write is durable after {}, at most {}", ms(median), ms(worst)))
 }
 
 /// Checks that a sleeping thread is woken in time.
 pub(super) fn wake() -> Result<String, String> {
-    let late: Vec<_> = (0..NAPS)
+    let mut late: Vec<_> = (0..NAPS)
         .map(|_| {
             let begin = Instant::now();
             std::thread::sleep(NAP);
             begin.elapsed().saturating_sub(NAP)
         })
         .collect();
-    let worst = quantile(&late, 99);
-    let words =
-        format!("a thread woke {} late, 99 of 100 within {}", ms(quantile(&late, 50)), ms(worst));
+    late.sort_unstable();
+    let [median, worst] = [0.5, 0.99].map(|it| quantile(&late, it).unwrap_or_default());
+    let words = format!("a thread woke {} late, 99 of 100 within {}", ms(median), ms(worst));
     if worst > LATE {
         Err(format!("{words}; more than {} is too late for elections", ms(LATE)))
     } else {

@@ -202,14 +202,10 @@ fn steps(
 
 /// Shortens a long text to its beginning and its end.
 fn shortened(text: &str) -> String {
-    let count = text.chars().count();
-    if count <= TEXT_MAX {
-        return text.to_string();
+    match checker_base::escape::split_long(text, TEXT_MAX / 2, TEXT_MAX / 2) {
+        Some((beginning, _, end)) => format!("{beginning}…{end}"),
+        None => text.into(),
     }
-    let half = TEXT_MAX / 2;
-    let head = text.chars().take(half);
-    let tail = text.chars().skip(count - half + 1);
-    head.chain("…".chars()).chain(tail).collect()
 }
 
 /// Formats the label of an arrow: `ww x`, `wr x`, `rw x`, `process`, `rt`.

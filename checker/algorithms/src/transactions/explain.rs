@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use checker_base::escape::shortened;
 use checker_base::history::{History, Outcome, ValueId, View};
 use checker_base::models::Model;
 use checker_base::proof::{Dependency, Edge};
@@ -169,7 +170,7 @@ impl Explanation<'_> {
         let when = describe_interval(view);
         format!(
             "Let T{number} = {} (line {}, {}, {when}).",
-            shortened(&checker_base::text::describe_value(&view.value())),
+            shortened(&checker_base::text::describe_value(&view.value()), TEXT_MAX),
             view.line(),
             describe_client(view)
         )
@@ -354,10 +355,3 @@ const CYCLES_MAX: usize = 6;
 
 /// The longest text of a transaction that is shown whole, in characters.
 const TEXT_MAX: usize = 400;
-
-fn shortened(text: &str) -> String {
-    match text.char_indices().nth(TEXT_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_string(),
-    }
-}

@@ -88,7 +88,8 @@ mod tests {
 
     #[test]
     fn refusal_says_whether_it_lasts() {
-        let lasting = |what| upgraded(Note::Unsupported.f(), json!({ "what": what }))["lasting"].clone();
+        let lasting =
+            |what| upgraded(Note::Unsupported.f(), json!({ "what": what }))["lasting"].clone();
         assert_eq!(lasting(crate::nemesis::INTERRUPTED_CALLS), true);
         assert_eq!(lasting("mmap"), false);
     }

@@ -24,6 +24,7 @@ pub use self::operation::OperationReport;
 pub use self::outage::{Outage, Signature};
 pub use self::stored::{EXCUSED, POSSIBLE_VIOLATION};
 pub use self::warning::{Warning, WarningKind};
+use crate::escape::shortened;
 pub use crate::fingerprint;
 use crate::verdict::{DependencyReport, Verdict};
 
@@ -251,11 +252,7 @@ impl Violation {
     pub fn brief_explanation(&self) -> Vec<String> {
         const STEPS_MAX: usize = 12;
         const CHARS_MAX: usize = 600;
-        let shortened = |step: &String| match step.char_indices().nth(CHARS_MAX) {
-            Some((end, _)) => format!("{}…", &step[..end]),
-            None => step.clone(),
-        };
-        let mut steps = Vec::from_iter(self.explanation.iter().map(shortened));
+        let mut steps = Vec::from_iter(self.explanation.iter().map(|it| shortened(it, CHARS_MAX)));
         if steps.len() > STEPS_MAX {
             steps.splice(STEPS_MAX / 2..steps.len() + 1 - STEPS_MAX / 2, ["…".to_string()]);
         }

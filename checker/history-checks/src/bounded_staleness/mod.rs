@@ -177,7 +177,7 @@ impl Totals {
                 counted(self.reads, "read"),
                 ages.count,
                 duration(oldest),
-                counted(self.missed as usize, "version")
+                counted(self.missed, "version")
             ),
         };
         let figures = BTreeMap::from([
@@ -203,16 +203,13 @@ impl Totals {
             return Some(format!("no read began more than {limit} after the first write"));
         }
         let limit = options.versions_behind_max.filter(|limit| missed <= *limit)?;
-        Some(format!(
-            "no read began after more than {} to its key",
-            counted(limit as usize, "write")
-        ))
+        Some(format!("no read began after more than {} to its key", counted(limit, "write")))
     }
 }
 
 /// Formats the limits, if there are any: `2.000 s and 3 versions`.
 fn describe_limits(options: &Options) -> Option<String> {
-    let versions = options.versions_behind_max.map(|limit| counted(limit as usize, "version"));
+    let versions = options.versions_behind_max.map(|limit| counted(limit, "version"));
     let limits = options.staleness_max.map(duration).into_iter().chain(versions);
     limits.reduce(|age, versions| format!("{age} and {versions}"))
 }

@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use checker::quantiles::quantile;
 use checker::timeline::host;
 use faultline_base::recorder::{Line, Recorder, SlowTime};
 use serde_json::{Value, json};
@@ -150,16 +151,10 @@ impl Syncs {
 
 /// Summarises durations for the history; zero if there are none.
 fn summary(times: &[Duration]) -> Value {
-    let at = |percent| quantile(times, percent).as_nanos() as u64;
-    json!({ "samples": times.len(), "p50_ns": at(50), "p99_ns": at(99), "max_ns": at(100) })
-}
-
-/// Returns a percentile by nearest rank; zero if there are no durations.
-pub fn quantile(times: &[Duration], percent: usize) -> Duration {
-    let mut times = times.to_vec();
+    let mut times = Vec::from_iter(times.iter().map(|time| time.as_nanos() as u64));
     times.sort_unstable();
-    let rank = (times.len() * percent).div_ceil(100).saturating_sub(1);
-    times.get(rank).copied().unwrap_or_default()
+    let [p50, p99, max] = [0.5, 0.99, 1.0].map(|it| quantile(&times, it).unwrap_or_default());
+    json!({ "samples": times.len(), "p50_ns": p50, "p99_ns": p99, "max_ns": max })
 }
 
 #[cfg(test)]

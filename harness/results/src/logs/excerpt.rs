@@ -182,7 +182,7 @@ impl Excerpt<'_> {
         let used = marks.iter().filter(|(mark, _)| self.rows.iter().any(|row| row.mark() == *mark));
         let mut parts = Vec::from_iter(used.map(|(mark, meaning)| format!("{mark} {meaning}")));
         if self.omitted > 0 {
-            parts.push(format!("{} omitted", counted(self.omitted as u64, "line")));
+            parts.push(format!("{} omitted", counted(self.omitted, "line")));
         }
         parts.join("; ")
     }

@@ -111,8 +111,7 @@ impl MergedLog {
         let verdict = verdict.unwrap_or_else(|| without_checks(&history));
         let mut caveats = Vec::new();
         let traces = read_traces(&run.join("trace"), &mut caveats);
-        let mut log =
-            Self::of(run, info, &verdict, &history, &traces, lines_max);
+        let mut log = Self::of(run, info, &verdict, &history, &traces, lines_max);
         log.caveats.extend(caveats);
         Ok(log)
     }

@@ -124,7 +124,7 @@ fn table(rows: &[&IncidentRow<'_>], screen: &Screen) -> String {
     let [numbers, times, faults, leaders] = [0, 1, 2, 3].map(width);
     let gaps = rows[1..].iter().map(|row| row[4].chars().count()).max().unwrap_or(0);
     let line = |[number, at, fault, leader, gap, remarks]: &[String; 6], faults: usize| {
-        let fault = cut(fault, faults);
+        let fault = checker::text::shortened(fault, faults);
         let line = format!(
             " {number:>numbers$}  {at:>times$}  {fault:faults$}  {leader:leaders$}  {gap:gaps$}  {remarks}"
         );
@@ -148,14 +148,6 @@ fn folded(row: String, remarks: &str, screen: &Screen) -> String {
             format!("{}\n{}", cells.trim_end(), wrapped(&format!("    {remarks}"), 4, 2, screen))
         }
         _ => row,
-    }
-}
-
-fn cut(text: &str, chars_max: usize) -> String {
-    if text.chars().count() > chars_max {
-        text.chars().take(chars_max - 1).chain(['…']).collect()
-    } else {
-        text.into()
     }
 }
 
@@ -188,7 +180,7 @@ fn other_kinds(entries: &[&Entry<'_>], count: usize, screen: &Screen) -> String 
         text.insert(0, '\n');
     }
     if let more @ 1.. = entries.len().saturating_sub(count) {
-        text += &format!("… and {} of violation (--full)\n", counted(more as u64, "more kind"));
+        text += &format!("… and {} of violation (--full)\n", counted(more, "more kind"));
     }
     text
 }

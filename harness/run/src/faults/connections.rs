@@ -47,7 +47,7 @@ impl Inject for Connections {
             Some(how) => switch.break_connections(&fault.id, &links, how),
             None => switch.delay_closing(&fault.id, &links, self.slow_close),
         }
-        let action = format!("{} on {}", self.describe(), counted(links.len() as u64, "link"));
+        let action = format!("{} on {}", self.describe(), counted(links.len(), "link"));
         let names: Vec<_> = links.iter().map(link_name).collect();
         Ok(Injection::new(action, FaultLine::default().links(names), fault))
     }

@@ -122,7 +122,7 @@ impl LinkFault for Partition {
 impl LinkFault for Packets {
     fn plan(&self, view: &ClusterView<'_>, _roles: &Roles) -> anyhow::Result<NetworkPlan> {
         let links = plan::packet_links(self, view)?;
-        let action = format!("{} on {}", self.describe(), counted(links.len() as u64, "link"));
+        let action = format!("{} on {}", self.describe(), counted(links.len(), "link"));
         let rule = Rule::Impair(impairment(self));
         Ok(NetworkPlan { action, links, rule, mode: None, rebinds: self.rebind })
     }
@@ -299,8 +299,8 @@ fn link_evidence(tally: &Tally) -> Value {
 /// Describes the effect of a partition. It touched packets on `touched` of `all` its links.
 fn cut_words(mode: Mode, total: &Tally, touched: usize, all: usize) -> String {
     let counters = total.counters;
-    let touched = counted(touched as u64, "link");
-    let all = counted(all as u64, "link");
+    let touched = counted(touched, "link");
+    let all = counted(all, "link");
     match mode {
         // Relays of TCP connections cannot drop what the sender's kernel has sent.
         Mode::Drop if counters.held > 0 => {
@@ -342,7 +342,7 @@ fn packet_words(total: &Tally, touched: usize, rebound: &BTreeMap<LinkName, (u16
             words.push(format!("{count} {what}"));
         }
     }
-    format!("{} on {}", words.join(", "), counted(touched as u64, "link"))
+    format!("{} on {}", words.join(", "), counted(touched, "link"))
 }
 
 fn milliseconds(duration: Duration) -> String {

@@ -69,8 +69,7 @@ impl Sampler {
             // A write may come between the hash and the index of one response, but then the next
             // response differs.
             if first == second {
-                let value =
-                    json!({ "digest": first.value, "applied": first.index });
+                let value = json!({ "digest": first.value, "applied": first.index });
                 let line = Line::nemesis(DIGEST_SAMPLE, value);
                 self.recorder.record(Line { node: Some(self.node.clone()), ..line });
             }

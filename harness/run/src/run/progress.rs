@@ -87,7 +87,7 @@ fn fitting(snapshot: &Snapshot, width: usize) -> String {
         return line.clone();
     }
     let shortest = lines.last().map_or("", String::as_str);
-    shortest.chars().take(width.saturating_sub(1)).chain(['…']).collect()
+    checker::text::shortened(shortest, width)
 }
 
 /// Returns the progress in a line: in full, shorter, and as short as possible.

@@ -52,13 +52,13 @@ pub fn summary(detection: &Detection) -> String {
 fn detections(tallies: &[&Tally]) -> String {
     let found = tallies.iter().filter(|tally| tally.first.is_some()).count();
     let runs = tallies.iter().map(|tally| tally.runs).sum::<u64>();
-    let mut efforts: Vec<_> = tallies.iter().map(|tally| tally.first).collect();
+    let efforts: Vec<_> = tallies.iter().map(|tally| tally.first).collect();
     format!(
         "{found} of {} bugs found in {runs} runs; until the first finding: median {}, 95th \
          percentile {}",
         tallies.len(),
-        quantile(&mut efforts, 50),
-        quantile(&mut efforts, 95)
+        quantile(&efforts, 0.5),
+        quantile(&efforts, 0.95)
     )
 }
 
@@ -73,14 +73,13 @@ fn false_positives(Tally { runs, found, unknown, .. }: &Tally) -> String {
 
 /// Returns a quantile by nearest rank, of runs and of seconds. Bugs that were not found took longer
 /// than all others.
-fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
-    let rank = (efforts.len() * percent).div_ceil(100).max(1) - 1;
-
+fn quantile(efforts: &[Option<Effort>], fraction: f64) -> String {
     // Runs and seconds are ranked separately, so they may be those of different bugs.
-    let mut quantile_of = |measure: fn(&Effort) -> f64| {
-        let value = |effort: &Option<Effort>| effort.as_ref().map_or(f64::INFINITY, measure);
-        efforts.sort_by(|a, b| value(a).total_cmp(&value(b)));
-        value(&efforts[rank])
+    let quantile_of = |measure: fn(&Effort) -> f64| {
+        let values = efforts.iter().map(|effort| effort.as_ref().map_or(f64::INFINITY, measure));
+        let mut values = Vec::from_iter(values);
+        values.sort_by(f64::total_cmp);
+        checker::quantiles::quantile(&values, fraction).unwrap_or(f64::INFINITY)
     };
     let runs = quantile_of(|effort| effort.runs as f64);
     let seconds = quantile_of(|effort| effort.seconds);

@@ -196,7 +196,7 @@ fn runs_of<'a>(results: &'a Results, cases: &BTreeSet<Case>) -> Vec<&'a Record> 
 
 /// Counts runs: `16 runs (2 with a violation)`.
 fn describe_runs(runs: &[&Record]) -> String {
-    let all = counted(runs.len() as u64, "run");
+    let all = counted(runs.len(), "run");
     match runs.iter().filter(|record| record.outcome == RunOutcome::Violation).count() {
         0 => all,
         violated => format!("{all} ({violated} with a violation)"),

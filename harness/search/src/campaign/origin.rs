@@ -88,7 +88,7 @@ impl Origin {
         let shard_words = match shards.first()? {
             shard if shards.len() == 1 && *shard == Shard::WHOLE => String::new(),
             shard if shards.len() == 1 => format!(", shard {shard}"),
-            _ => format!(", {}", counted(shards.len() as u64, "shard")),
+            _ => format!(", {}", counted(shards.len(), "shard")),
         };
         let seeds = list_all(Self::seeds);
         let hosts = list_all(|it| it.host.clone());

@@ -141,7 +141,7 @@ impl fmt::Display for Case {
             counted(self.fault_count(), "fault"),
             duration_words(*duration),
             counted(system.node_names().len(), "node"),
-            counted(clients.count as usize, "client"),
+            counted(clients.count, "client"),
             counted(workload.key_names().len(), "key"),
             clients.rate
         )

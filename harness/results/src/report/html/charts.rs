@@ -6,6 +6,7 @@ use std::fmt::Write;
 
 use checker::analysis::Judgement;
 use checker::history::Outcome;
+use checker::quantiles::quantile;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
@@ -130,12 +131,6 @@ fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
         let _ = write!(svg, "<path class=\"curve quantile{class}\" d=\"{path}\"/>");
     }
     svg
-}
-
-/// Returns a quantile of sorted numbers, if there are any.
-pub(super) fn quantile(sorted: &[u64], fraction: f64) -> Option<u64> {
-    let place = (sorted.len() as f64 * fraction) as usize;
-    sorted.get(place).or_else(|| sorted.last()).copied()
 }
 
 fn bucket_width(run_data: &RunData) -> u64 {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use checker::analysis::Judgement;
 use checker::input::InputLimits;
+use checker::quantiles::quantile;
 use checker::report::CheckReport;
 use checker::run_checks::availability;
 use checker::verdict::Verdict;
@@ -11,10 +12,9 @@ use faultline_base::sanitize::html as escape;
 use serde_json::Value;
 
 use super::super::word;
-use super::charts::{self, quantile};
 use super::run_data::RunData;
 use super::tables::{duration, latencies, table};
-use super::{address, class, head};
+use super::{address, charts, class, head};
 use crate::old_runs::OldRun;
 
 /// A run with all that is compared of it.

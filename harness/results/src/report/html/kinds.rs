@@ -7,12 +7,13 @@ use std::ops::Range;
 
 use checker::analysis::Judgement;
 use checker::history::{Cause, Outcome};
+use checker::quantiles::quantile;
 use checker::timeline::baseline::{Calm, Level, calms};
 use checker::timeline::demands::Demands;
 use checker::timeline::host::{self, Host};
 use faultline_base::sanitize::{html as escape, shortened};
 
-use super::charts::{quantile, y_label};
+use super::charts::y_label;
 use super::run_data::RunData;
 use super::svg::{TOP, TimeScale, chart, paths, round_up};
 

@@ -69,7 +69,7 @@ impl Quotes {
         for (left, (from, excerpt)) in (1..=parts.len()).rev().zip(parts) {
             let excerpt = excerpt.within(ROWS_MAX.saturating_sub(rows.len()) / left);
             if excerpt.omitted > 0 {
-                let lines = counted(excerpt.omitted as u64, "line");
+                let lines = counted(excerpt.omitted, "line");
                 let first = seconds(from);
                 let last = seconds(from.saturating_add(length));
                 let note = format!(

@@ -3,12 +3,12 @@
 use checker::analysis::Judgement;
 use checker::history::Outcome;
 use checker::mutation::{self, Mutation, Noticed};
+use checker::quantiles::quantile;
 use checker::verdict::{FailureReason, FaultReport, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
 
 use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span};
-use super::charts::quantile;
 use super::class;
 use super::run_data::RunData;
 use crate::story::{IncidentRow, Story, gap};

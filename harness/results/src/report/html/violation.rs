@@ -58,7 +58,7 @@ pub(super) fn sections(
         }
     }
     if !others.is_empty() {
-        let count = counted(others.len() as u64, "more proof");
+        let count = counted(others.len(), "more proof");
         firsts.push(format!("<details><summary>{count}</summary>{}</details>\n", others.concat()));
     }
     firsts.concat()

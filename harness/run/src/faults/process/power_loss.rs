@@ -115,7 +115,7 @@ fn describe_loss(loss: &Loss) -> String {
     let whole = torn.iter().filter(|write| write.survived == write.bytes).count();
     for (writes, fate) in [(torn.len() - whole, "torn"), (whole, "kept without a sync")] {
         if writes > 0 {
-            words += &format!(", {} {fate}", counted(writes as u64, "write"));
+            words += &format!(", {} {fate}", counted(writes, "write"));
         }
     }
     if let Some(files) = damaged_files(loss) {

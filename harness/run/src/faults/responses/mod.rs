@@ -65,7 +65,7 @@ impl Inject for Responses {
         let InjectionContext { system, planned, roles } = context;
         let switch = system.network.switch().context("only the switch sees TCP connections")?;
         let links = links_of_responses(self, &roles.view(&system.layout, planned.seed))?;
-        let action = format!("{} on {}", self.describe(), counted(links.len() as u64, "link"));
+        let action = format!("{} on {}", self.describe(), counted(links.len(), "link"));
         let names: Vec<_> = links.iter().map(link_name).collect();
 
         system.requests.start(switch)?;

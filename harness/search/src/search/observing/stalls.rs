@@ -106,7 +106,7 @@ impl Observed<'_> {
         }
         if let Some((rule, scenario)) = rule.and_then(|it| Some((it, self.job.scenarios.get(it)?)))
         {
-            let earlier = counted(rule as u64, "earlier scenario");
+            let earlier = counted(rule, "earlier scenario");
             summary += &format!("; in `{}`, after {earlier}", scenario.name);
         }
         // A shortened wait is only a reason to repeat it.

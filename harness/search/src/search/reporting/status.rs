@@ -91,6 +91,6 @@ fn counts(jobs: &Jobs<'_>, groups: &[Group]) -> String {
     let found = verdict::count_findings(groups.iter().filter(|it| !it.is_suspicion()));
     let unconfirmed = groups.iter().filter(|group| group.is_suspicion()).count();
     let suspected = counted((state.suspicions.len() + unconfirmed) as u64, "suspicion");
-    let running = counted(jobs.running.len() as u64, "cluster");
+    let running = counted(jobs.running.len(), "cluster");
     format!("{played}, {found}, {suspected}; {running} at once")
 }

@@ -20,7 +20,7 @@ pub(crate) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
 
     let complete = state.scenarios.values().filter(|plays| plays.complete > 0).count();
     let scope = if state.lacks_disk_faults() { ", without disk faults" } else { "" };
-    let all = counted(state.scenarios.len() as u64, "scenario");
+    let all = counted(state.scenarios.len(), "scenario");
     let played = format!("{complete} of {all}{scope}");
 
     if !findings.is_empty() {
@@ -45,7 +45,7 @@ pub(crate) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
 /// Returns the count in words: `2 findings`. Groups with one title are variants of one finding.
 pub(crate) fn count_findings<'a>(groups: impl IntoIterator<Item = &'a Group>) -> String {
     let violated = BTreeSet::from_iter(groups.into_iter().map(|it| &it.title));
-    counted(violated.len() as u64, "finding")
+    counted(violated.len(), "finding")
 }
 
 /// Warns if no node ever took over from the leader. The other warnings of runs are about workloads,

@@ -118,7 +118,8 @@ pub struct Line {
     pub pipeline: Option<u64>,
 }
 
-/// A line of the history file. [`Event`] is released and cannot grow, so later fields are here.
+/// An event with the further fields that the recorder writes. Readers keep those by name, as they
+/// do the further fields of any other recorder.
 #[derive(Serialize)]
 struct StoredLine<'a> {
     #[serde(flatten)]

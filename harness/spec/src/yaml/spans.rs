@@ -1,7 +1,7 @@
 //! Finds the line and column of each key and value in a YAML file. This takes a separate pass,
 //! because deserialised values do not keep their position.
 
-use saphyr_parser::{Event, Parser, Span};
+use granit_parser::{Event, Parser, Span};
 
 /// A position in the file, or in a setting of the command line. All numbers count from 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -107,14 +107,13 @@ impl Node {
         for event in Parser::new_from_str(text) {
             let (event, span) = event.map_err(|error| Problem {
                 place: Place::in_file(error.marker().line(), error.marker().col() + 1),
-                message: error.info().to_string(),
+                message: error.info(),
             })?;
             match event {
                 Event::StreamStart
                 | Event::StreamEnd
-                | Event::DocumentStart(_)
-                | Event::DocumentEnd => {}
-                Event::Nothing => {}
+                | Event::DocumentStart { .. }
+                | Event::DocumentEnd { .. } => {}
                 event => events.push((event, Place::from(span))),
             }
         }
@@ -258,10 +257,10 @@ fn node(
         return Err(problem("nested too deeply"));
     }
     let content = match event {
-        Event::Scalar(..) => Content::Scalar,
-        Event::SequenceStart(..) => sequence(events, depth)?,
-        Event::MappingStart(..) => mapping(events, depth)?,
-        Event::Alias(_) => {
+        Event::Scalar { .. } => Content::Scalar,
+        Event::SequenceStart { .. } => sequence(events, depth)?,
+        Event::MappingStart { .. } => mapping(events, depth)?,
+        Event::Alias { .. } => {
             return Err(problem("YAML aliases are not supported; write out the value"));
         }
         _ => return Err(problem("unexpected YAML")),
@@ -272,7 +271,7 @@ fn node(
 fn sequence(events: &mut Events<'_>, depth: usize) -> Result<Content, Problem> {
     let mut items = Vec::new();
     while let Some((event, place)) = events.next() {
-        if matches!(event, Event::SequenceEnd) {
+        if matches!(event, Event::SequenceEnd { .. }) {
             break;
         }
         items.push(node(event, place, events, depth + 1)?);
@@ -284,8 +283,8 @@ fn mapping(events: &mut Events<'_>, depth: usize) -> Result<Content, Problem> {
     let mut entries: Vec<(String, Place, Node)> = Vec::new();
     while let Some((event, place)) = events.next() {
         let key = match event {
-            Event::MappingEnd => break,
-            Event::Scalar(key, ..) => key.to_string(),
+            Event::MappingEnd { .. } => break,
+            Event::Scalar { value: key, .. } => key.to_string(),
             // YAML reads `{{ name }}` as a mapping whose key is a mapping.
             _ => {
                 let message = "a key must be a plain word; write a template in quotes, as in \

@@ -177,11 +177,7 @@ fn location(fields: &Value) -> String {
 }
 
 fn shortened(text: &str, chars_max: usize) -> String {
-    let text = masked(text);
-    match text.char_indices().nth(chars_max) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.into(),
-    }
+    checker::text::shortened(&masked(text), chars_max)
 }
 
 #[cfg(test)]

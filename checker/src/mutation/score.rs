@@ -125,7 +125,7 @@ impl Scores {
 
     /// Says how much was tried: ` (240 mutants in the first 5000 operations, until time ran out)`.
     fn extent(&self) -> String {
-        let tried = self.by_kind.values().map(|score| score.told as usize).sum();
+        let tried: u32 = self.by_kind.values().map(|score| score.told).sum();
         if tried == 0 {
             return String::new();
         }

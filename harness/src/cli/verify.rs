@@ -103,7 +103,7 @@ fn print(certificate: &Certificate, accepted: &Accepted, operations: usize) {
         Verdict::Invalid => format!("invalid, shown on {} of", accepted.invalid),
         _ => "valid,".to_string(),
     };
-    let objects = counted((accepted.valid + accepted.invalid + accepted.unproved) as u64, "object");
+    let objects = counted(accepted.valid + accepted.invalid + accepted.unproved, "object");
     let operations = counted(operations, "operation");
     out!("proved: {verdict} {objects}, {operations} ({model}, {consistency})");
     if accepted.unproved > 0 {

@@ -22,7 +22,7 @@ pub fn check(history: &History) -> CheckReport {
             terms.entry(term).or_default().entry(node).or_insert(event);
         }
     }
-    let pairs = terms.values().map(BTreeMap::len).sum();
+    let pairs: usize = terms.values().map(BTreeMap::len).sum();
     let mut violations: Vec<_> =
         terms.iter().filter_map(|(term, leaders)| several(*term, leaders)).collect();
     violations.extend(leader_terms::first_decrease(history));

@@ -103,10 +103,8 @@ fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
         rows.sort_by_key(|row| row.number);
         text = table(&rows, screen);
         if count < ranked.len() {
-            text += &format!(
-                " … and {} (--full)\n",
-                counted((ranked.len() - count) as u64, "more incident")
-            );
+            text +=
+                &format!(" … and {} (--full)\n", counted(ranked.len() - count, "more incident"));
         }
         if height(&text, screen) <= lines {
             break;
@@ -243,7 +241,7 @@ fn headline(verdict: &Judgement, lines_max: usize, screen: &Screen) -> String {
 /// Counts the checks and the operations.
 pub(super) fn totals(verdict: &Judgement) -> String {
     let with = |result| skipped::counted(verdict).filter(|check| check.verdict == result).count();
-    let mut text = format!("{} passed", counted(with(Verdict::Valid) as u64, "check"));
+    let mut text = format!("{} passed", counted(with(Verdict::Valid), "check"));
     let others = [
         (with(Verdict::Invalid), "failed"),
         (with(Verdict::Unknown), "unknown"),

@@ -110,8 +110,8 @@ impl Node {
                 message: error.info(),
             })?;
             match event {
-                Event::StreamStart
-                | Event::StreamEnd
+                Event::StreamStart { .. }
+                | Event::StreamEnd { .. }
                 | Event::DocumentStart { .. }
                 | Event::DocumentEnd { .. } => {}
                 event => events.push((event, Place::from(span))),

@@ -135,7 +135,7 @@ impl<'a> Collection<'a> {
 
     /// Returns the number of its events.
     pub(super) fn events(&self) -> usize {
-        self.own_events.as_ref().map_or(self.history.events(), Vec::len)
+        self.own_events.as_ref().map_or_else(|| self.history.events(), Vec::len)
     }
 
     /// Returns the number of an event among its own.

@@ -87,10 +87,11 @@ fn violation_line(group: &Group) -> String {
 
 fn counts(jobs: &Jobs<'_>, groups: &[Group]) -> String {
     let state = jobs.state;
-    let played = counted(state.scenarios.values().map(|plays| plays.tries).sum(), "scenario");
+    let played =
+        counted(state.scenarios.values().map(|plays| plays.tries).sum::<u64>(), "scenario");
     let found = verdict::count_findings(groups.iter().filter(|it| !it.is_suspicion()));
     let unconfirmed = groups.iter().filter(|group| group.is_suspicion()).count();
-    let suspected = counted((state.suspicions.len() + unconfirmed) as u64, "suspicion");
+    let suspected = counted(state.suspicions.len() + unconfirmed, "suspicion");
     let running = counted(jobs.running.len(), "cluster");
     format!("{played}, {found}, {suspected}; {running} at once")
 }

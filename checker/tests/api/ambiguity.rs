@@ -350,9 +350,18 @@ fn guessed_register_needs_a_read_with_the_type_of_a_write() {
         &["read []", "write [1,2,3]", "write [4,5,6]", "read [[1,2,3],[4,5,6]]"],
         &["write 10", "write 11", r#"read {"10":1,"11":1}"#],
     ] {
-        for history in [None, Some(3)].into_iter().flat_map(|key| in_every_form(operations, key)) {
-            check_rejected(&history, &[], "no result has the type of a written value");
-            check(&history, &["register"], Invalid);
+        for key in [None, Some(3)] {
+            let [native, objects, events, rows] = in_every_form(operations, key);
+            let question = "no result has the type of a written value";
+            for history in [native, events] {
+                check_rejected(&history, &[], question);
+                check(&history, &["register"], Invalid);
+            }
+            // The fields of these are inferred, so the results may have been misread.
+            for history in [objects, rows] {
+                check_rejected(&history, &[], question);
+                check_rejected(&history, &["register"], question);
+            }
         }
     }
 }

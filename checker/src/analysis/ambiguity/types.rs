@@ -1,4 +1,4 @@
-//! Results whose type does not fit the guessed model.
+//! Results whose type does not fit the guessed model, or the inferred fields.
 //!
 //! Jepsen's test "comments" calls an insert `write`, and its `read` returns all rows. By their
 //! names, these are the operations of a register. By their types, they are not.
@@ -10,16 +10,20 @@ use serde_json::Value;
 
 use super::{Alternative, Case, Change, Kind};
 
-/// Makes the reads unknown if the model is a guess, and no read has the type of any write.
+/// Makes the reads unknown if no read has the type of any write, unless the user has stated the
+/// model and the file its fields. Then nothing was guessed that could explain the types.
 pub(super) fn misfit(case: &Case<'_>) -> Option<Alternative> {
-    if case.settings.model.is_some() || !case.returns_written() {
+    let is_inferred = case.history.origin.is_inferred && !case.history.origin.is_mapped;
+    let is_stated = case.settings.model.is_some() && !is_inferred;
+    if is_stated || !case.returns_written() {
         return None;
     }
     let first = first_foreign_result(case)?;
     let reads = case.successes(Kind::Read).filter(|op| op.value != ValueId::NIL);
+    let with_map = if is_inferred { " with a map" } else { "" };
     let cause = format!(
-        "line {}: the verdict depends on the model: nothing wrote the result {}, and no result has \
-         the type of a written value (--model {} checks it all the same)",
+        "line {}: nothing wrote the result {}, and no result has \
+         the type of a written value (--model {}{with_map} checks it all the same)",
         case.op(first).view.line(),
         case.show(case.op(first).value),
         case.model,

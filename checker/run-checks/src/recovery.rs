@@ -1,7 +1,7 @@
 //! Recovery: after the heal the system serves again within the time that the workload allows.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use checker_base::history::{Access, Cause, History, Stage, View};
@@ -120,6 +120,14 @@ struct Wait<'a> {
     end: u64,
 }
 
+/// Whether all reads of a key have failed: at least one before the limit, and two after it.
+fn have_failed_beyond(tries: &[View<'_>], limit: u64) -> bool {
+    let late = tries.iter().filter(|it| it.invoked_time() >= limit).count();
+    let all_failed =
+        tries.iter().all(|it| !is_served(it) && it.cause() != Some(Cause::NotUnderstood));
+    (2..tries.len()).contains(&late) && all_failed
+}
+
 impl<'a> Wait<'a> {
     /// The waits for each kind of operation that clients were served before the heal. If there was
     /// none, the wait for any operation.
@@ -142,29 +150,28 @@ impl<'a> Wait<'a> {
     }
 
     /// The wait for a key whose reads have all failed since the heal, before the limit and again
-    /// and again after it. The final reads stay with such a key, so it is that of the last read.
+    /// and again after it. Of several such keys, it is the one that was read last.
     fn of_unreadable_key(history: &'a History, heal: u64, within: Duration) -> Option<Self> {
         let reads = || history.views().filter(|operation| operation.kind() == READ);
-        let key = reads().next_back()?.key()?;
-        let has_key = |operation: &View<'_>| operation.key().as_ref() == Some(&key);
-        let tries = Vec::from_iter(reads().filter(|it| it.invoked_time() >= heal && has_key(it)));
+        let mut tries = BTreeMap::<_, Vec<_>>::new();
+        for read in reads().filter(|it| it.invoked_time() >= heal) {
+            tries.entry(read.operation().key).or_default().push(read);
+        }
         let limit = heal.saturating_add(within.as_nanos() as u64);
-        let late = tries.iter().filter(|it| it.invoked_time() >= limit).count();
-        let is_failure = |it: &View<'_>| !is_served(it) && it.cause() != Some(Cause::NotUnderstood);
-        // At least two reads began after the limit, and at least one before it.
-        let is_unreadable = (2..tries.len()).contains(&late) && tries.iter().all(is_failure);
+        tries.retain(|_, tries| have_failed_beyond(tries, limit));
+
         // Otherwise the client may just be unable to read, or to read a key that does not exist.
-        let has_worked = || {
-            reads().any(|it| is_served(&it))
-                && history.views().any(|it| has_key(&it) && is_served(&it))
-        };
-        let kind = Some(READ);
-        let end = end(history);
-        let is_destroyed = is_unreadable && has_worked();
-        if !is_destroyed {
+        if tries.is_empty() || !reads().any(|it| is_served(&it)) {
             return None;
         }
-        Some(Self { kind, key: Some(key), heal, asked: Some(heal), served: None, end })
+        let served = history.views().filter(is_served);
+        let have_worked = BTreeSet::from_iter(served.map(|it| it.operation().key));
+        tries.retain(|key, _| have_worked.contains(key));
+
+        let last_tries = tries.values().filter_map(|tries| tries.last());
+        let key = last_tries.max_by_key(|it| it.invoked_time())?.key()?;
+        let end = end(history);
+        Some(Self { kind: Some(READ), key: Some(key), heal, asked: Some(heal), served: None, end })
     }
 
     fn of(history: &'a History, timeline: &Timeline<'_>, heal: u64, kind: Option<&'a str>) -> Self {

@@ -286,4 +286,6 @@ fn key_that_cannot_be_read_after_the_limit_is_a_violation() {
         assert_eq!(report(&reads).verdict, Verdict::Valid, "{reads:?}");
     }
     assert_eq!(report(&[&destroyed[..], &[(9, "b", "ok")]].concat()).verdict, Verdict::Valid);
+    // Another client may read its keys later.
+    assert_eq!(report(&[&destroyed[..], &[(9, "a", "ok")]].concat()).verdict, Verdict::Invalid);
 }

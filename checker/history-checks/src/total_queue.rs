@@ -23,6 +23,8 @@ use super::elements::Elements;
 
 /// Name of the check.
 pub const NAME: &str = "total-queue";
+
+const NOTHING_DEQUEUED: &str = "no element was dequeued";
 /// No operation.
 const NONE: u32 = u32::MAX;
 
@@ -45,6 +47,8 @@ fn report(history: &History, is_complete: bool) -> CheckReport {
     }
     if objects.is_empty() {
         totals.doubts.push("no queue was used".into());
+    } else if totals.dequeued == 0 && totals.doubts.is_empty() {
+        totals.doubts.push(NOTHING_DEQUEUED.into());
     }
     totals.report(objects.len())
 }
@@ -95,6 +99,8 @@ struct Queue<'a> {
     /// Whether the outcome of a drain is unknown.
     unknown_drain: bool,
     dequeued: usize,
+    /// Whether a client tried to enqueue, with any outcome.
+    was_offered_any: bool,
     /// The event from which null may be an element. A dequeue that returns it then may have taken
     /// it, or found the queue empty.
     null_since: u32,
@@ -112,6 +118,7 @@ impl<'a> Queue<'a> {
             unknown_dequeues: 0,
             unknown_drain: false,
             dequeued: 0,
+            was_offered_any: false,
             null_since: NEVER,
         };
         let enqueue = history.function("enqueue");
@@ -119,6 +126,7 @@ impl<'a> Queue<'a> {
         let drain = history.function("drain");
         let enqueues = || object.iter().filter(|(_, it)| Some(it.function) == enqueue);
         for (place, operation) in enqueues() {
+            queue.was_offered_any = true;
             queue.enqueue(place, operation);
         }
         // Where completions name the elements, an enqueue without a value is not one of null.
@@ -274,8 +282,9 @@ impl<'a> Queue<'a> {
     /// Says why the verdict on this queue is unknown.
     fn doubt(&self, lost: usize, unseen: usize) -> Option<String> {
         let missing = counted(lost, "acknowledged element");
-        if self.dequeued == 0 && lost == 0 {
-            Some("no element was dequeued".into())
+        // Of many queues, some get no element by chance. That says nothing about the system.
+        if self.was_offered_any && self.dequeued == 0 && lost == 0 {
+            Some(NOTHING_DEQUEUED.into())
         } else if unseen > 0 {
             let elements = counted(unseen, "acknowledged element");
             Some(format!("{elements} not dequeued, and the queue was not drained after that"))

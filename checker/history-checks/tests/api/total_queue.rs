@@ -1,6 +1,8 @@
 //! A queue: what went in comes out, and nothing else does.
 
 use checker::models::Model;
+use checker::{Recorder, Verdict};
+use serde_json::json;
 
 use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, metric};
 
@@ -68,6 +70,26 @@ fn unexpected_elements_are_violations_and_duplicates_are_reported() {
     assert_eq!(metric(&report, "duplicated"), 1);
     let words = "7 came out of process 2 on n2 (line 3) and again of process 3 on n3 (line 5)";
     assert!(report.detail.contains(words), "{}", report.detail);
+}
+
+#[test]
+fn queue_that_nobody_enqueued_to_leaves_no_doubt() {
+    let mut recorder = Recorder::new();
+    for (f, key, value) in
+        [("enqueue", 1, json!(7)), ("drain", 1, json!([7])), ("drain", 2, json!([]))]
+    {
+        let argument = if f == "drain" { json!(null) } else { value.clone() };
+        let operation = recorder.invoke_on(0, f, json!(key), argument);
+        recorder.ok(operation, value);
+    }
+    assert_eq!(
+        checker::check(&recorder.clone().history(), Model::TotalQueue).verdict,
+        Verdict::Valid
+    );
+
+    let refused = recorder.invoke_on(0, "enqueue", json!(2), json!(8));
+    recorder.fail(refused);
+    assert_eq!(checker::check(&recorder.history(), Model::TotalQueue).verdict, Verdict::Unknown);
 }
 
 #[test]

@@ -31,8 +31,8 @@ use super::drain_progress::DrainProgress;
 use super::pool::ClientPool;
 use super::runner::ClientProcess;
 
-/// The most clients that drain queues.
-const CLIENTS_MAX: usize = 10;
+/// The most clients that drain queues, or share the final reads.
+pub(super) const CLIENTS_MAX: usize = 10;
 /// How often a client looks at an empty queue.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 

@@ -18,6 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::drain::CLIENTS_MAX;
 use super::patience::Patience;
 use super::pool::ClientPool;
 use super::runner::ClientProcess;
@@ -131,14 +132,18 @@ impl ClientPool {
 
         let is_log = workload.workload.kind.profile().is_log;
         let mut reading = JoinSet::new();
-        for (index, steps) in deal(keys, workload.clients.count as usize).into_iter().enumerate() {
+        let clients = CLIENTS_MAX.min(workload.clients.count as usize);
+        for (index, steps) in deal(keys, clients).into_iter().enumerate() {
             let mut runner = ClientProcess::new(self, index, workload, 0);
             runner.routing = Routing::Leader;
             runner.turn_to(leader);
             let acknowledged = self.acknowledged.clone();
-            let mut patience = Patience::new(limit, stop);
             let stop = stop.clone();
             reading.spawn(async move {
+                // The time in which an adapter starts is not the system's.
+                stop.run_until_cancelled(tokio::time::timeout(CONNECT_LIMIT, runner.connect()))
+                    .await;
+                let mut patience = Patience::new(limit, &stop);
                 if is_log {
                     let polls = steps.into_iter().map(|step| step.operation);
                     runner.poll_to_ends(polls, &acknowledged, &mut patience, &stop).await;

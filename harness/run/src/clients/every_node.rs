@@ -56,11 +56,13 @@ impl ClientPool {
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(start + *begin) => {}
             }
+            // Long rounds delay the later ones, which must not give the nodes more time.
+            let is_last = start.elapsed() >= limit;
+            let time = if is_last { LAST_ROUND_LIMIT } else { end - *begin };
             let responses;
-            let patience = Patience::new(end - *begin, stop);
-            (readers, responses) = read_all(readers, &reads, &patience).await;
+            (readers, responses) = read_all(readers, &reads, &Patience::new(time, stop)).await;
             self.keep_lagging(&mut reads, &responses);
-            if reads.is_empty() {
+            if reads.is_empty() || is_last {
                 return;
             }
         }

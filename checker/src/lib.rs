@@ -73,7 +73,8 @@ mod settings;
 pub use checker_algorithms::{linearizability, transactions};
 #[doc(hidden)]
 pub use checker_base::{
-    history, import, input, models, nemesis, quantiles, report, specification, text, trace, verdict,
+    encoding, history, import, input, models, nemesis, quantiles, report, specification, text,
+    trace, verdict,
 };
 #[doc(hidden)]
 pub use checker_history_checks as history_checks;

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use checker::analysis::{Judgement, Settings};
+use checker::encoding::decode_to_string;
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
 use checker::online::{self, Checker};
@@ -228,6 +229,10 @@ impl Lines {
             };
             let line = &rest[..end];
             self.count += 1;
+            // Only the first line can have a byte order mark.
+            let decoded = if self.count == 1 { Some(decode_to_string(line)) } else { None };
+            let decoded = decoded.transpose().with_context(|| self.path.display().to_string())?;
+            let line = decoded.as_ref().map_or(line, String::as_bytes);
             let is_blank = line.trim_ascii().is_empty();
             // Advance before an error is returned, so that no line is read twice.
             let event = if is_blank { Ok(None) } else { Event::parse(line).map(Some) };
@@ -318,6 +323,14 @@ mod tests {
             summary,
             "key k: stale read at 1.200 s: process 1 on n2 got ok for read -> null"
         );
+    }
+
+    #[test]
+    fn byte_order_mark_is_no_part_of_the_first_line() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        write(&file, &format!("\u{feff}{}\n", LINES[..4].join("\n")));
+        let mut follower = Follower::open(file.path(), &Settings::default()).unwrap();
+        assert!(matches!(follower.catch_up(), Ok(Some(FollowOutcome::Violation(_)))));
     }
 
     /// Whether following a run finds a violation, if it requests this check of this model.

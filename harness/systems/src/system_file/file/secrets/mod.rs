@@ -294,9 +294,9 @@ fn is_reference(value: &Value) -> bool {
 }
 
 fn read_file(file: &Path) -> anyhow::Result<Option<String>> {
-    let text = String::from_utf8(read_bytes(file, FILE_MIB_MAX)?).ok();
+    let text = checker::encoding::decode_to_string(&read_bytes(file, FILE_MIB_MAX)?).ok();
     let text = text.filter(|text| text.len() <= BYTES_MAX);
-    Ok(text.map(|text| text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).into()))
+    Ok(text.map(|text| text.trim_end_matches(['\r', '\n']).into()))
 }
 
 /// Reads a variable from the environment, or else from `env_file`.

@@ -106,8 +106,9 @@ async fn drain(source: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {
 /// Finds a program: by its path if the name has a slash, relative to `here`, else on the PATH. It
 /// may start in any directory, so its path is absolute.
 pub(crate) fn find_program(name: &str, here: Option<&Path>) -> Option<PathBuf> {
-    let found =
-        which::which_in(name, std::env::var_os("PATH"), here.unwrap_or_else(|| Path::new("")));
+    // A relative entry of the PATH begins in the current directory, as in a shell.
+    let base = here.filter(|_| name.contains('/')).unwrap_or_else(|| Path::new(""));
+    let found = which::which_in(name, std::env::var_os("PATH"), base);
     std::path::absolute(found.ok()?).ok()
 }
 

@@ -316,7 +316,7 @@ impl State {
                 return by_key(values, lists.map(|(key, list)| (*key, elements(&mut list.iter()))));
             }
         };
-        InitialValues { all: Some(all), ..InitialValues::default() }
+        InitialValues::new(Some(all), Default::default())
     }
 
     /// Executes an operation whose response is not needed. Reads cost nothing, however much they
@@ -442,7 +442,7 @@ impl State {
 
 fn by_key(values: &Values, states: impl Iterator<Item = (ValueId, Value)>) -> InitialValues {
     let keys = states.map(|(key, state)| (values.words(key), state)).collect();
-    InitialValues { keys, ..InitialValues::default() }
+    InitialValues::new(None, keys)
 }
 
 fn read(registers: &BTreeMap<ValueId, ValueId>, key: ValueId) -> ValueId {

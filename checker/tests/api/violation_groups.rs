@@ -1,8 +1,8 @@
 //! Violations of one kind are counted, and the first is proven.
 
+use checker::report::{Violation, ViolationGroup};
 use checker::{History, Model};
 use serde_json::{Value, json};
-use checker::report::{Violation, ViolationGroup};
 
 /// Checks operations `(f, key, value, node, outcome)`, of which the nth completes at time 10 n + 1.
 fn groups(

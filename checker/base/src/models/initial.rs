@@ -23,6 +23,7 @@ use crate::text::{describe_value, name, whole_value};
 /// The states in which objects begin: the object `initial` of the options.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
 pub struct InitialValues {
     /// The state of every key that `keys` does not name.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -33,6 +34,11 @@ pub struct InitialValues {
 }
 
 impl InitialValues {
+    /// Creates the values of all objects, and of single keys.
+    pub fn new(all: Option<Value>, keys: BTreeMap<String, Value>) -> Self {
+        Self { all, keys }
+    }
+
     /// Whether every object begins with nothing.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -141,6 +141,7 @@ impl FromStr for Options {
 /// How often a broker guarantees to deliver a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
 pub enum Guarantee {
     /// Until a consumer has acknowledged it, and possibly again.
     #[default]

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use checker_base::history::{Event, History, View};
-use checker_base::nemesis::{self, FaultLine, Note};
+use checker_base::nemesis::{FaultLine, Note};
 use checker_base::text::escaped;
 use checker_timeline::between::completed_between;
 use checker_timeline::demands::Demands;

@@ -86,11 +86,11 @@ fn initial(model: Model, state: &State) -> InitialValues {
                 if model == Model::ListAppend { json!(list) } else { last(list) }
             };
             let keys = lists.map(|(key, list)| (key.clone(), shown(list))).collect();
-            return InitialValues { all: None, keys };
+            return InitialValues::new(None, keys);
         }
         _ => json!(state.elements),
     };
-    InitialValues { all: Some(all), keys: BTreeMap::new() }
+    InitialValues::new(Some(all), BTreeMap::new())
 }
 
 /// Checks a file, and lets the independent verifier check the proof.

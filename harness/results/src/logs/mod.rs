@@ -9,7 +9,6 @@ mod files;
 mod tests;
 mod timestamps;
 
-use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::rc::Rc;

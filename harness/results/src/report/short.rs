@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::path::Path;
 
 use checker::analysis::Judgement;
+use checker::text::shortened;
 use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};
 use faultline_base::run_directory::RunInfo;
@@ -84,7 +85,7 @@ fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> Stri
     let last = lines_max.saturating_sub(1);
     if let [kept, next, ..] = lines.get(last..).unwrap_or_default() {
         let rest = format!("{kept} {}…", next.trim_start());
-        lines.splice(last.., [cut(&rest, width).into()]);
+        lines.splice(last.., [shortened(&rest, width).into()]);
     }
     lines.join("\n") + "\n"
 }
@@ -122,7 +123,7 @@ fn table(rows: &[&IncidentRow<'_>], screen: &Screen) -> String {
     let [numbers, times, faults, leaders] = [0, 1, 2, 3].map(width);
     let gaps = rows[1..].iter().map(|row| row[4].chars().count()).max().unwrap_or(0);
     let line = |[number, at, fault, leader, gap, remarks]: &[String; 6], faults: usize| {
-        let fault = checker::text::shortened(fault, faults);
+        let fault = shortened(fault, faults);
         let line = format!(
             " {number:>numbers$}  {at:>times$}  {fault:faults$}  {leader:leaders$}  {gap:gaps$}  {remarks}"
         );

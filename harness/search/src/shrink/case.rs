@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
+use faultline_base::console::counted;
 use faultline_spec::objects;
 use faultline_spec::plan::derive_schedule;
 use faultline_spec::workload::{MaelstromProgram, Workload, WorkloadSyntax, duration_words};
@@ -131,10 +132,6 @@ fn set_system(file: &mut Value, path: &Path) {
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Workload { system, clients, workload, duration, .. } = &self.workload;
-        let counted = |count: usize, what: &str| match count {
-            1 => format!("1 {what}"),
-            count => format!("{count} {what}s"),
-        };
         write!(
             f,
             "{} in {} with {}, {} and {} at {}/s",

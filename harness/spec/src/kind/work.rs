@@ -249,10 +249,8 @@ impl Work {
     /// Returns the options of the checks that follow from this section.
     pub fn checker_options(&self, is_reference_node: bool) -> Options {
         let initial = match self.initial.clone() {
-            Some(Value::Object(keys)) => {
-                InitialValues { all: None, keys: keys.into_iter().collect() }
-            }
-            all => InitialValues { all, keys: BTreeMap::new() },
+            Some(Value::Object(keys)) => InitialValues::new(None, keys.into_iter().collect()),
+            all => InitialValues::new(all, BTreeMap::new()),
         };
         let mut options = self.kind.definition().options(self, is_reference_node);
         options.initial = initial;

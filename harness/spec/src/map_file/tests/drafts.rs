@@ -164,7 +164,7 @@ fn foreign_samples() -> Vec<std::path::PathBuf> {
 #[test]
 fn draft_without_questions_gives_the_verdict_of_every_sample() {
     let verdict = |path: &Path, settings: &Settings| {
-        checker::analyze(path, settings).ok().map(|it| it.judged.judgement.verdict)
+        checker::analyze(path, settings).ok().map(|it| it.judgement.verdict)
     };
     let mut compared = 0;
     for path in foreign_samples() {

@@ -57,6 +57,14 @@ fn draft_reads_wrapped_records_events_and_tables_without_a_header() {
 }
 
 #[test]
+fn output_of_one_operation_is_no_status_of_another() {
+    let history = "op,value,output,start,end\nwrite,1,,1,2\nread,,1,3,4\ndelete,,true,5,6\n\
+                   write,2,,7,8\nread,,LAST,9,10\n";
+    let map = drafted(&history.replace("LAST", "2"));
+    assert_eq!(verdict(&history.replace("LAST", ""), &map), Ok(Invalid), "{map}");
+}
+
+#[test]
 fn draft_asks_what_an_unknown_status_means() {
     let history = "op,value,status,start,end\nput,1,ok,1,2\nput,2,busy,3,4\nget,2,ok,5,6\n";
     let map = drafted(history);

@@ -66,7 +66,7 @@ impl Draft {
 
         for (places, group) in data.all.iter().zip(groups) {
             let mut conditions =
-                status.as_ref().map(|it| it.conditions(places, data)).unwrap_or_default();
+                status.as_ref().map(|it| it.conditions(places, group, data)).unwrap_or_default();
             if let Some(status) = &status
                 && !(conditions.is_empty() && unknown.is_empty())
             {
@@ -187,9 +187,13 @@ impl<'a> Status<'a> {
     }
 
     /// Returns the conditions that the status gives one kind of operation.
-    fn conditions(&self, places: &Places, data: &Data<'_>) -> Conditions {
+    fn conditions(&self, places: &Places, group: &Group<'_>, data: &Data<'_>) -> Conditions {
         let field = &self.field;
         let holds_result = places.result.as_ref().is_some_and(|it| it.overlaps(field));
+        // The output of other operations says nothing about one that never has any.
+        if field.is_output() && group.responses.iter().all(|it| field.of(it).is_null()) {
+            return Conditions::new();
+        }
         if self.values.iter().all(|value| value.is_boolean()) {
             // In an output, the flag of a read says whether it found a value.
             let is_result = holds_result || (field.is_output() && places.is_cas());

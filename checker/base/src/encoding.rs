@@ -19,6 +19,12 @@ pub fn decode(bytes: impl Read) -> impl Read {
 /// Decodes a whole file whose lines end with LF or CRLF.
 pub fn decode_to_string(bytes: &[u8]) -> io::Result<String> {
     let text = read_to_string(decode(bytes))?;
+    // The decoder replaces what is damaged in UTF-16.
+    if std::str::from_utf8(bytes).is_err()
+        && let Some(offset) = text.find(char::REPLACEMENT_CHARACTER)
+    {
+        return Err(Unreadable::Encoding.in_line(1 + newlines(&text.as_bytes()[..offset])));
+    }
     match text.lines().position(|line| has_lone_return(line.as_bytes())) {
         Some(above) => Err(Unreadable::LineEnd.in_line(above + 1)),
         None => Ok(text),

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Add;
 
-use crate::analysis::Judgement;
 use checker_base::history::History;
 use checker_base::report::CheckReport;
 use checker_base::text::counted;
@@ -47,8 +46,8 @@ impl Add for Noticed {
 }
 
 /// Returns what was measured in a run.
-pub fn scores(judgement: &Judgement) -> BTreeMap<Mutation, Noticed> {
-    let figures = judgement.check(NAME).into_iter().flat_map(|check| &check.figures);
+pub fn scores(checks: &[CheckReport]) -> BTreeMap<Mutation, Noticed> {
+    let figures = checks.iter().filter(|check| check.name == NAME).flat_map(|check| &check.figures);
     // The report has other figures too.
     let scores = figures.filter_map(|(name, figure)| {
         Some((name.parse().ok()?, serde_json::from_value(figure.clone()).ok()?))

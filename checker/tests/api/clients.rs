@@ -37,7 +37,7 @@ fn json_keeps_its_process_and_has_the_client_beside_it() {
     let result = checked(&table("0", "1"));
     let check = &result.checks[0];
     assert_eq!(check.violations[0].operations[2].process, 2);
-    assert_eq!(check.figures["sources"][0][2], json!({ "client": "1", "line": 5 }));
+    assert_eq!(json!(check)["figures"]["sources"][0][2], json!({ "client": "1", "line": 5 }));
 }
 
 #[test]

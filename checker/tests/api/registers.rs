@@ -141,7 +141,7 @@ fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
 #[test]
 fn hostile_keys_and_values_cannot_forge_a_line_of_the_report() {
     let hostile = r#""a\u001b[31m\nPASS  every check holds\u202e""#;
-    let text = "0 invoke write 1\n0 ok write 1\n1 invoke read null\n1 ok read VALUE";
+    let text = "0 invoke write \"x\"\n0 ok write \"x\"\n1 invoke read null\n1 ok read VALUE";
     let text = history(text)
         .replace("VALUE", hostile)
         .replace(r#""key":"k""#, &format!(r#""key":{hostile}"#));

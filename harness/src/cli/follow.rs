@@ -241,7 +241,11 @@ impl Lines {
             match event {
                 Ok(None) => {}
                 Ok(event) => return Ok(event),
-                Err(error) => return Err(self.error(&format!("not a history event: {error}"))),
+                Err(error) => {
+                    let reason =
+                        format!("not a history event: {error}; --follow reads JSON lines in UTF-8");
+                    return Err(self.error(&reason));
+                }
             }
         }
     }
@@ -321,7 +325,7 @@ mod tests {
         let summary = &run_verdict.checks[0].violations[0].summary;
         assert_eq!(
             summary,
-            "key k: stale read at 1.200 s: process 1 on n2 got ok for read -> null"
+            "key k: stale read at 1.200 s: process 1 on n2 (line 4) got ok for read -> null"
         );
     }
 

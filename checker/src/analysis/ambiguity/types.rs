@@ -22,8 +22,9 @@ pub(super) fn misfit(case: &Case<'_>) -> Option<Alternative> {
     let reads = case.successes(Kind::Read).filter(|op| op.value != ValueId::NIL);
     let with_map = if is_inferred { " with a map" } else { "" };
     let cause = format!(
-        "line {}: nothing wrote the result {}, and no result has \
-         the type of a written value (--model {}{with_map} checks it all the same)",
+        "line {}: the verdict depends on the model: nothing wrote the result {}, and no result has \
+         the type of a written value (a set needs `add` instead of `write`; --model {}{with_map} \
+         checks it as it is)",
         case.op(first).view.line(),
         case.show(case.op(first).value),
         case.model,

@@ -87,7 +87,7 @@ fn few_operations_with_large_states_end_at_the_memory_limit() {
     for consistency in [ObjectConsistency::Linearizable, ObjectConsistency::Sequential] {
         let verified = verify(&history, consistency);
         assert!(
-            matches!(&verified, Err(Refusal::Undecided(why)) if why.contains("limit")),
+            matches!(&verified, Err(Refusal::AtLimit(checker::Limit::Memory, _))),
             "{verified:?}"
         );
     }

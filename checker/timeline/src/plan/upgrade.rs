@@ -7,7 +7,7 @@ pub(super) fn upgrade(run: &mut Map<String, Value>) {
     move_options_of_streams(run);
 }
 
-/// Up to 29748b8e, a simulated run could be told only by having neither a program nor a system file.
+/// Up to 29748b8e, only the lack of a program and of a system file marked a simulated run.
 fn mark_simulated(run: &mut Map<String, Value>) {
     let has_no_program = run.get("node_binary") == Some(&json!({}));
     if has_no_program && run.get("folder").is_none_or(Value::is_null) {

@@ -137,6 +137,9 @@ fn cause_distinguishes_wrong_responses_unavailability_and_slow_hosts() {
         let mut checked = run_verdict(Verdict::Valid);
         checked.verdict = verdict;
         checked.checks.extend(names.iter().map(|name| check(name, verdict, "")));
+        if let Some(host) = checked.checks.iter_mut().find(|check| check.name == "host") {
+            host.attachments.affected = Some(names.iter().map(ToString::to_string).collect());
+        }
         cause(&checked)
     };
     assert_eq!(description(Verdict::Valid, &[]), "pass");

@@ -189,7 +189,7 @@ fn skipped_violations(run_verdict: &Judgement) -> BTreeSet<String> {
 }
 
 fn mutation_scores(run_verdict: &Judgement) -> BTreeMap<String, Noticed> {
-    let found = mutation::scores(run_verdict).into_iter();
+    let found = mutation::scores(&run_verdict.checks).into_iter();
     found.map(|(kind, score)| (kind.name().to_string(), score)).collect()
 }
 

@@ -50,7 +50,7 @@ pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &Judgement) -> String 
 
 /// Lists the kinds of mutants, and how many of each the checks detected.
 pub(super) fn mutation_scores(run_verdict: &Judgement) -> String {
-    let found = mutation::scores(run_verdict);
+    let found = mutation::scores(&run_verdict.checks);
     if found.is_empty() {
         return String::new();
     }

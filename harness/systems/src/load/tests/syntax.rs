@@ -76,7 +76,7 @@ fn yaml_syntax_error_is_reported_with_position() {
 fn character_that_looks_like_a_blank_is_named() {
     let place =
         "; line 11 has a no-break space, U+00A0, in column 10, where a plain space is needed";
-    let expected = format!("12:1: simple key expect ':'{place}");
+    let expected = format!("11:1: simple key expected ':'{place}");
     check("duration: 30s", "duration:\u{a0}30s", &expected);
     let place = "; line 9 has U+200B, in column 3, where a plain space is needed";
     let error = read(&GOOD.replace("keys: 8", "\u{200b}keys: 8")).unwrap_err().to_string();

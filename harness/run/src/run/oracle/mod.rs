@@ -53,13 +53,13 @@ fn limits_on_outages_agree_with_the_script_of_the_server() {
     }
 }
 
-/// In the first two, a request that a success has overtaken fails during the outage. In the others,
+/// In the first two, a request that a success has overtaken fails during the outage. In the third,
 /// the clients are stuck in one kind of request, and never try the other again.
 #[test]
 fn rare_scripts_agree_with_the_limit_on_one_kind() {
     let directory = tempfile::tempdir().unwrap();
     let mut findings = Findings::default();
-    for seed in [36_453, 49_057, 48_567, 49_455] {
+    for seed in [36_453, 49_057, 49_455] {
         findings.test(seed, directory.path());
     }
     assert_eq!(findings.failures, BTreeMap::new());

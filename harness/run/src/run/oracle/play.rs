@@ -253,8 +253,6 @@ fn write_plan(workload: &Workload, directory: &Path) {
     plan.checks.clear();
     plan.optional_checks.clear();
     plan.keys.clear();
-    // The clients may stop before a rule is due, which says nothing about an outage.
-    plan.expect.faults.clear();
     std::fs::write(directory.join("run.json"), json!(plan).to_string()).unwrap();
 }
 

@@ -17,11 +17,6 @@ use crate::support::{options, serve};
 
 const N1: NodeId = NodeId(1);
 
-/// Returns the releases whose data was recorded. That of 570dc957 was not.
-fn releases() -> impl Iterator<Item = &'static str> {
-    RELEASES.into_iter().filter(|release| *release != "570dc957")
-}
-
 /// Unpacks the directories `alone` and `member` of a release.
 pub(crate) fn recorded(commit: &str) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
@@ -65,7 +60,7 @@ async fn read(client: &Connection, key: &str) -> Option<Object> {
 
 #[test]
 fn replay_comes_to_the_state_that_the_old_node_had() {
-    for commit in releases() {
+    for commit in RELEASES {
         let recorded = recorded(commit);
         for name in ["alone", "member"] {
             let dir = recorded.path().join(name);
@@ -78,7 +73,7 @@ fn replay_comes_to_the_state_that_the_old_node_had() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_continues_with_old_data_and_old_certificates() {
-    for commit in releases() {
+    for commit in RELEASES {
         let recorded = recorded(commit);
         let dir = recorded.path().join("alone");
         let certs = dir.join("certs");

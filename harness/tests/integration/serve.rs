@@ -130,7 +130,8 @@ fn strangers_and_hostile_run_directories_get_nothing() {
     let run = place.path().join("runs/<b>-1");
     std::fs::create_dir_all(run.join("logs")).unwrap();
     let info = r#"{"format":1,"faultline":"","commit":null,"workload":"<b>","seed":1,"command":"",
-        "started":"2026-01-01T00:00:00Z","host":{},"nodes":[],"node_binary":{},"planted":null,"judge":{}}"#;
+        "started":"2026-01-01T00:00:00Z","host":{},"nodes":[],"node_binary":{},"planted":null,
+        "judge":{"model":"register","checks":[]}}"#;
     for (name, text) in [("run.json", info), ("workload.yaml", ""), ("history.jsonl", "")] {
         std::fs::write(run.join(name), text).unwrap();
     }

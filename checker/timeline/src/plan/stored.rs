@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use checker_base::input::{self, InputLimits};
+use checker_base::bounded_file::read_bytes;
+use checker_base::encoding::decode_to_string;
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
 use serde_json::{Map, Value};
@@ -14,8 +15,8 @@ use super::upgrade::upgrade;
 /// change that other versions would misunderstand raises it.
 pub const RUN_FORMAT: u32 = 1;
 
-/// The largest `run.json` that is read, in bytes.
-const BYTES_MAX: u64 = 64 << 20;
+/// The largest `run.json` that is read, in MiB.
+const MIB_MAX: u64 = 64;
 
 /// The object that has most fields of the plan.
 const JUDGE: &str = "judge";
@@ -25,15 +26,14 @@ const BESIDE_JUDGE: [&str; 4] = ["nodes", "simulated", "demands", "skipped"];
 /// Reads the `run.json` of a run directory, which anybody may have written, as a [`RunPlan`] or as
 /// a type that contains one.
 pub fn read_run_json<T: DeserializeOwned>(directory: &Path) -> Result<T, String> {
-    let mut limits = InputLimits::default();
-    limits.bytes_in_memory = BYTES_MAX;
-    let text = input::read(&directory.join("run.json"), &limits).map_err(|error| {
+    let bytes = read_bytes(&directory.join("run.json"), MIB_MAX);
+    let text = bytes.and_then(|bytes| decode_to_string(&bytes)).map_err(|error| {
         format!(
             "cannot be read: {error} (a run directory has a run.json; a bare history is given as \
              a file)"
         )
     })?;
-    let mut run: Map<String, Value> = serde_json::from_slice(&text).map_err(invalid)?;
+    let mut run: Map<String, Value> = serde_json::from_str(&text).map_err(invalid)?;
 
     // The format comes first, because the other fields of a newer run may not parse.
     if let Some(format) = run.get("format").and_then(Value::as_u64)

@@ -12,7 +12,7 @@
 //!   (`prefix.rs`). That takes memory in proportion to the history, and at most a quarter of the
 //!   time.
 //!
-//! Only the offline checker names violations ([`confirm`]). A name depends on forgotten operations,
+//! Only the offline checker names violations (`confirm`). A name depends on forgotten operations,
 //! and even on later ones: a value that nobody wrote may turn out to be read from the future.
 //!
 //! [`Followed`] reports what neither way could check.

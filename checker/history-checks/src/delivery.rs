@@ -42,6 +42,9 @@ use self::words::at_queue;
 /// Name of the check.
 pub const NAME: &str = "delivery";
 
+/// How long a run waits for a redelivery, unless its workload states `redelivers_within`.
+pub const REDELIVERS_WITHIN: std::time::Duration = std::time::Duration::from_secs(5);
+
 /// Checks every queue of a history. `redelivers_within` is how soon the broker delivers a message
 /// again that no consumer acknowledges, in nanoseconds. `stuck_after` is that limit for stuck
 /// messages, which are decided earlier in a run, so a slow host extends it less.

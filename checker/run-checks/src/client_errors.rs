@@ -17,6 +17,9 @@ use serde::{Deserialize, Serialize};
 
 use super::evidence;
 
+const ONLY_SLOW: &str = "; if the server is only slow, raise `clients.timeout` or lower \
+    `clients.count`";
+
 /// A request with its response, as the line `exchange` of a history has them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Exchange {
@@ -58,7 +61,8 @@ impl<'a> ClientError<'a> {
             Self::NeverSucceeded(operation) => {
                 let f = name(operation.f());
                 let exchange = Exchanges::of(history).quote(operation);
-                format!("no {f} ever succeeded, even without faults: {exchange}")
+                let hint = if operation.cause() == Some(Cause::Timeout) { ONLY_SLOW } else { "" };
+                format!("no {f} ever succeeded, even without faults: {exchange}{hint}")
             }
             Self::NotUnderstood(operation) => {
                 let error = operation.error().unwrap_or_default();

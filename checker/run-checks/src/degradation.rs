@@ -4,13 +4,11 @@
 //! is about each incident, and into the second half of `recovery`, where `recovers_to` is about the
 //! whole run.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use checker_base::history::History;
 use checker_base::quantiles::duration;
 use checker_base::report::{CheckReport, Fingerprint, Violation, fingerprint};
-use checker_base::text::name;
 use checker_base::verdict::{FaultReport, Verdict};
 use checker_timeline::baseline::{Calm, Miss, RATE_PERIOD, Scope, Throughput, calms_in};
 use checker_timeline::demands::Demands;
@@ -18,7 +16,6 @@ use checker_timeline::faults::faults;
 use checker_timeline::host::Host;
 use checker_timeline::operator;
 use checker_timeline::outages::{Selection, Service, Timeline};
-use checker_timeline::suite::Outline;
 
 use super::recovery::NAME;
 
@@ -62,8 +59,7 @@ impl Degradation<'_> {
     /// Returns the message of the warning `degraded`, unless `host` explains it or `recovers_to`
     /// reports the same.
     pub(crate) fn warning(&self, host: &Host) -> Option<String> {
-        let text = self.describe_degradation(host).or_else(|| self.describe_late_kind(host));
-        text.filter(|_| !self.violates_recovers_to())
+        self.describe_degradation(host).filter(|_| !self.violates_recovers_to())
     }
 
     /// Describes the comparison. A run that did not get as far has none.
@@ -99,38 +95,6 @@ impl Degradation<'_> {
         let fault = self.first_fault_of(outcome.below_from()?);
         let since = fault.map(|it| format!(" since {} ({})", it.id, it.action)).unwrap_or_default();
         Some(format!("degraded{since}: {text}"))
-    }
-
-    /// Describes a kind of operation that a run without a baseline saw again only after the limit.
-    /// The run waits longer on a slow host, and must not pass just because of that.
-    fn describe_late_kind(&self, host: &Host) -> Option<String> {
-        let (stopped, Throughput::NoBaseline) = Throughput::of(self.history)? else { return None };
-        // A test command may run for any time.
-        if Outline::of(self.history).is_some() {
-            return None;
-        }
-
-        let heal = self.final_heal();
-        let timeline = Timeline::of(self.history);
-        let limit = self.limit + operator::delay(self.history, heal).unwrap_or_default();
-        let limit = u64::try_from(limit.as_nanos()).unwrap_or(u64::MAX);
-        let kinds = BTreeSet::from_iter(self.history.views().map(|operation| operation.kind()));
-        kinds.into_iter().find_map(|kind| {
-            let requests = timeline.requests(Selection::Kind(kind));
-            let wait = requests.first_since(heal)?..requests.since(heal).time()?;
-            let length = wait.end - wait.start;
-            let exemption = timeline.exemption(host, Selection::Kind(kind), &wait, limit);
-            let was_wait_extended =
-                self.host.exemption(heal, wait.end, u64::MAX).is_some() && wait.end <= stopped;
-            let is_late = length > limit && was_wait_extended && exemption.is_none();
-            is_late.then(|| {
-                format!(
-                    "degraded: no {} succeeded for {} after the heal",
-                    name(kind),
-                    duration(length)
-                )
-            })
-        })
     }
 
     /// Returns the fault since which a system that is below its baseline at a time has not been
@@ -195,7 +159,7 @@ impl Degradation<'_> {
         Some(Finding { text: describe(&miss), outcome: Outcome::Below { from: miss.time.start } })
     }
 
-    /// `recovery` and `evidence` report a system that never serves again, and one that waits for
+    /// `recovery` reports a system that never serves again, and one that waits for
     /// its operator has not had its time.
     fn is_outage_for_other_checks(&self, calm: &Calm) -> bool {
         let writes = Timeline::of(self.history).requests(Selection::Writes(self.demands));
@@ -260,7 +224,8 @@ impl Degradation<'_> {
     }
 
     fn percent(&self) -> String {
-        format!("{:.0} %", 100.0 * Scope::Run.fraction(self.demands))
+        let scope = if self.demands.recovers_to.is_some() { Scope::Run } else { Scope::Incident };
+        format!("{:.0} %", 100.0 * scope.fraction(self.demands))
     }
 }
 

@@ -1,19 +1,16 @@
 //! Checks the evidence that a pass needs besides the absence of violations (`docs/verdicts.md`):
-//! the system serves after the heal, power losses reach its state, and its responses can be read.
+//! power losses reach the state of the system, and its responses can be read.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use checker_base::history::NOT_UNDERSTOOD;
 use checker_base::history::{Cause, History, Stage, View};
 use checker_base::nemesis::{FaultKind, FaultLine, Note};
 use checker_base::report::CheckReport;
-use checker_base::text::{counted, last_error, name, printable};
+use checker_base::text::{counted, name, printable};
 use checker_base::verdict::Verdict;
 use checker_timeline::faults::by_fault;
 use checker_timeline::responses::is_served;
-
-use super::recovery;
 
 /// Name of the check.
 pub const NAME: &str = "evidence";
@@ -21,14 +18,9 @@ pub const NAME: &str = "evidence";
 /// The error of the last read of a run, if its client may have turned a stored 0 into no value.
 pub const ZERO_AS_MISSING: &str = "the client read no value after a write of zero";
 
-/// How long clients wait after the heal if the workload sets no limit.
-const RECOVERY_WAIT: Duration = Duration::from_secs(10);
-
-/// Reports the evidence that a run lacks, if any. With a limit for it, `recovery` checks that the
-/// system serves at the end.
-pub fn check(history: &History, has_recovery_limit: bool) -> Option<CheckReport> {
-    let not_serving = if has_recovery_limit { None } else { not_serving(history) };
-    let doubts = [not_serving, state_elsewhere(history), unchecked_responses(history)];
+/// Reports the evidence that a run lacks, if any.
+pub fn check(history: &History) -> Option<CheckReport> {
+    let doubts = [state_elsewhere(history), unchecked_responses(history)];
     let doubts: Vec<_> = doubts.into_iter().flatten().collect();
     if doubts.is_empty() {
         return None;
@@ -61,17 +53,6 @@ pub(crate) fn not_understood(history: &History) -> impl Iterator<Item = View<'_>
         let ended = operation.completed_time().unwrap_or(u64::MAX);
         !spans.iter().any(|(from, to)| began <= *to && *from <= ended)
     })
-}
-
-fn not_serving(history: &History) -> Option<String> {
-    let heal = history.phase("heal")?.time;
-    let lost = lost_kinds(history);
-    if lost.is_empty() || !recovery::could_recover(history, heal, RECOVERY_WAIT) {
-        return None;
-    }
-    let last = history.views().rfind(|operation| lost.contains(operation.kind()))?;
-    let kinds: Vec<_> = lost.iter().map(|f| format!("no {}", name(f))).collect();
-    Some(format!("the system served {} after the heal{}", kinds.join(" and "), last_error(&last)))
 }
 
 /// Returns a doubt if the disks that faults act on do not hold the state of the system.
@@ -117,34 +98,4 @@ fn damaging_spans(history: &History) -> Vec<(u64, u64)> {
     });
     let deaths = Note::NodeDied.lines(history).map(|line| (line.time, line.time));
     faults.chain(deaths).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use checker_base::fixtures::history;
-
-    use super::*;
-
-    const SECOND: u64 = 1_000_000_000;
-
-    #[test]
-    fn kind_that_is_only_refused_after_the_heal_is_named_if_clients_waited() {
-        let check = |second: &str, end: u64| {
-            let history = history(&[
-                (0, r#"nemesis info phase {"phase":"drive"}"#),
-                (1, "0 invoke write 1"),
-                (2, "0 ok write 1"),
-                (3, r#"nemesis info phase {"phase":"heal"}"#),
-                (4, "0 invoke write 2"),
-                (5, second),
-                (end, r#"nemesis info phase {"phase":"final-reads"}"#),
-                (end, r#"nemesis info phase {"phase":"end"}"#),
-            ]);
-            check(&history, false).map(|report| report.detail)
-        };
-        let detail = check("0 fail write 2 read-only", 11 * SECOND).unwrap();
-        assert_eq!(detail, "the system served no write after the heal (the last error: read-only)");
-        assert_eq!(check("0 ok write 2", 11 * SECOND), None);
-        assert_eq!(check("0 fail write 2 read-only", SECOND), None, "as in early releases");
-    }
 }

@@ -122,7 +122,7 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> CheckReport {
         detail += &format!("; without effect: {}", listed(missed, ", "));
     }
     let possible = possible.iter().map(without_effect).collect();
-    for more in [possible, affected, remarks(history), warnings(history)] {
+    for more in [possible, affected, remarks(history)] {
         if !more.is_empty() {
             detail += &format!("; {}", listed(more, "; "));
         }
@@ -321,18 +321,6 @@ fn remarks(history: &History) -> Vec<String> {
         remarks.push(format!("the swarm left out {}", left_out.join(", ")));
     }
     remarks
-}
-
-/// The warnings of faults, each once.
-fn warnings(history: &History) -> Vec<String> {
-    let mut faults_of: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for event in history.nemesis() {
-        for warning in FaultLine::of(event).warnings() {
-            faults_of.entry(warning).or_default().extend(event.fault.clone());
-        }
-    }
-    let line = |(warning, faults)| format!("WARNING ({}): {warning}", listed(faults, ", "));
-    faults_of.into_iter().map(line).collect()
 }
 
 /// Returns the line, if any, that lists the rules that a swarm left out of this run or adapted.

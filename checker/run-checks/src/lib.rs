@@ -3,8 +3,8 @@
 //!
 //! The modules are in layers, and each uses only those below it:
 //!
-//! 1. `warnings`: what makes a pass worth less. `outages`: when an outage began, and what the
-//!    system said meanwhile.
+//! 1. `warnings`: what keeps a run from passing, although no check fails. `outages`: when an outage
+//!    began, and what the system said meanwhile.
 //! 2. The checks, one module each.
 //! 3. `exemptions`: which failures are not the system's fault.
 //! 4. `incidents`: from a fault until the system serves as it did before.
@@ -39,6 +39,7 @@ pub mod run_complete;
 pub mod skipped_checks;
 pub mod slow_host;
 pub mod state_digests;
+pub mod unknown_outcomes;
 pub mod writes;
 
 pub mod exemptions;

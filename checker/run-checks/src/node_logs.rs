@@ -1,9 +1,9 @@
-//! No node printed a line that proves a violation, such as `panic:` or `DATA RACE`. The system file
-//! names the patterns, and the harness records the lines that match (`log-match`). Lines that a
-//! broken disk explains are no proof.
+//! No node logged a failed assertion, a panic or a memory error, or a line that `logs.convict` of
+//! the system file names. The harness records those lines (`log-match`). Lines that a broken disk
+//! explains are no proof.
 
 use checker_base::history::{Event, History};
-use checker_base::nemesis::{NodeLine, Note};
+use checker_base::nemesis::{EndCause, NodeLine, Note};
 use checker_base::report::{BEFORE_LOG_SIGNATURE, CheckReport, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
@@ -15,12 +15,20 @@ use super::exemptions::crashes::{Blamed, Contract, Exemptions};
 /// Name of the check.
 pub const NAME: &str = "node-logs";
 
-/// Checks a run. Returns nothing if no line matched, because then there may be no patterns.
+/// How long the shutdown after a failure may take, in nanoseconds.
+const SHUTDOWN_MAX: u64 = 10_000_000_000;
+
+/// Checks a run. Returns nothing if there is no such line, apart from those of crashes.
 pub fn check(history: &History, demands: &Demands) -> Option<CheckReport> {
     Note::LogMatch.lines(history).next()?;
     let exemptions = Exemptions::of(history, demands, Contract::AnyProgram);
+    let mut crashes = Vec::from_iter(exemptions.processes.all_exits(history));
+    crashes.retain(|exit| exit.evidence.end_cause() >= Some(EndCause::Panic));
+    let lines = Note::LogMatch.lines(history).filter(|line| !is_message_of_crash(line, &crashes));
+    let mut lines = lines.peekable();
+    lines.peek()?;
     let mut matches = Blamed::default();
-    for line in Note::LogMatch.lines(history) {
+    for line in lines {
         matches.add(violation(line, history), exemptions.blame(&Symptom::of(line)));
     }
     if !matches.violations.is_empty() {
@@ -36,6 +44,17 @@ pub fn check(history: &History, demands: &Demands) -> Option<CheckReport> {
     Some(CheckReport::new(NAME, Verdict::Valid, detail))
 }
 
+/// Whether a line is that of a crash, which `nodes-alive` judges with a better signature. A pattern
+/// of the user's keeps its own fingerprint.
+fn is_message_of_crash(line: &Event, crashes: &[Symptom<'_>]) -> bool {
+    let logged = Symptom::of(line);
+    logged.evidence.pattern().is_none()
+        && crashes.iter().any(|crash| {
+            let ended = crash.evidence.ended_ns().unwrap_or(crash.time);
+            crash.process() == logged.process() && ended.saturating_sub(line.time) <= SHUTDOWN_MAX
+        })
+}
+
 /// Returns the fingerprint that this check has for the crash message of an exit, if that message
 /// matched a pattern.
 pub(super) fn fingerprint_of_crash(exit: &Symptom<'_>, history: &History) -> Option<String> {
@@ -45,13 +64,13 @@ pub(super) fn fingerprint_of_crash(exit: &Symptom<'_>, history: &History) -> Opt
     let mut crashes = of_node(Note::CrashMessage).map(NodeLine::of);
     let crash = crashes.rfind(|crash| crash.line().is_some_and(|line| message.contains(line)))?;
     let matched = of_node(Note::LogMatch).find(|it| Some(it.time) == crash.matched_ns())?;
+    NodeLine::of(matched).pattern()?;
     Some(format!("{NAME}: {}", violation(matched, history).fingerprint))
 }
 
 fn violation(event: &Event, history: &History) -> Violation {
     let node = event.node.as_deref().unwrap_or("a node");
     let line = NodeLine::of(event);
-    let pattern = line.pattern().unwrap_or_default();
     let mut signature = String::new();
     let first = line.line().unwrap_or_default();
     let mut explanation = vec![first.to_string()];
@@ -60,12 +79,18 @@ fn violation(event: &Event, history: &History) -> Violation {
         signature.extend([BEFORE_LOG_SIGNATURE, crash.what().unwrap_or_default()]);
         explanation.extend(crash.line().filter(|text| !first.contains(text)).map(String::from));
     }
-    Violation::new(
-        fingerprint!("{node} printed a line that matches `{pattern}`{signature}"),
-        format!("{node} printed a line that matches `{pattern}`{signature}"),
-        explanation,
-    )
-    .at(event.time)
+    if let Some(allow) = line.allow() {
+        explanation.push(format!(
+            "If the server logs this on purpose, add to its system file: logs: {{ allow: ['{}'] }}",
+            allow.replace('\'', "''")
+        ));
+    }
+    let did = match line.pattern() {
+        Some(pattern) => format!("printed a line that matches `{pattern}`"),
+        None => format!("logged {}", line.what().unwrap_or("a failure")),
+    };
+    let summary = format!("{node} {did}{signature}");
+    Violation::new(fingerprint!("{node} {did}{signature}"), summary, explanation).at(event.time)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use checker_base::history::History;
-use checker_base::nemesis::{FaultKind, Note, ProcessEnd};
+use checker_base::nemesis::{Note, ProcessEnd};
 use checker_base::quantiles::duration;
 use checker_base::report::{BEFORE_DETAIL, CheckReport, LoggedCrash, Violation, fingerprint};
 use checker_base::text::counted;
@@ -111,13 +111,10 @@ fn starts<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> (Blamed, Vec
     (failed, late)
 }
 
-/// Whether a node may refuse to start: the fault took its data away (`aside`) or damaged it, or
-/// the next version may have changed it.
+/// Whether a node may refuse to start: the fault took its data away (`aside`) or damaged it.
 fn may_fail(start: &FailedStart<'_>) -> bool {
-    let FailedStart { end, line, symptom } = start;
-    let has_other_data = end.f == FaultKind::Upgrade.stop()
-        || line.aside().is_some()
-        || line.refused_damaged_data().is_some();
+    let FailedStart { line, symptom } = start;
+    let has_other_data = line.aside().is_some() || line.refused_damaged_data().is_some();
     has_other_data && !symptom.died_of_memory_error()
 }
 

@@ -14,7 +14,9 @@ use checker_base::report::findings::evidence;
 use checker_base::report::{CheckReport, Outage, Violation, fingerprint};
 use checker_base::text::seconds;
 use checker_base::verdict::Verdict;
-use checker_timeline::conditions::{HealthyStretch, Period, Premise, healthy_stretches, periods};
+use checker_timeline::conditions::{
+    HealthyStretch, Period, Premise, SlowLeader, healthy_stretches, periods,
+};
 use checker_timeline::demands::{Demands, ProgressOf};
 use checker_timeline::host::Host;
 use checker_timeline::operator;
@@ -37,16 +39,16 @@ pub fn check(
     host: &Host,
 ) -> Result<CheckReport, String> {
     let ProgressLimit { within_ns: within, premise } = limit;
-    let timeline = &Timeline::of(history);
+    let periods = &periods(history);
+    let timeline = &Timeline::of_majority(history, periods);
     let selection = goal(demands);
     let end = end(timeline, selection).ok_or("no client attempted a write")?;
-    let periods = &periods(history);
     if periods.is_empty() {
         return Err("the history does not record which nodes and links were healthy".into());
     }
 
     // Only a stretch that is longer than the limit can hold a violation.
-    let mut stretches = healthy_until(periods, premise, end);
+    let mut stretches = healthy_until(periods, premise, SlowLeader::Excuses, end);
     stretches.retain(|stretch| stretch.to.saturating_sub(stretch.from) > within);
     if stretches.is_empty() {
         return Err(format!("no majority was healthy for more than {}", duration(within)));
@@ -73,20 +75,25 @@ pub fn check(
 }
 
 /// Returns the times in which a majority was healthy, up to an end.
-pub(crate) fn healthy_until(periods: &[Period], premise: Premise, end: u64) -> Vec<HealthyStretch> {
-    let mut stretches = healthy_stretches(periods, premise, end);
+pub(crate) fn healthy_until(
+    periods: &[Period],
+    premise: Premise,
+    slow_leader: SlowLeader,
+    end: u64,
+) -> Vec<HealthyStretch> {
+    let mut stretches = healthy_stretches(periods, premise, slow_leader, end);
     stretches.retain(|stretch| stretch.from < end);
     stretches.iter_mut().for_each(|stretch| stretch.to = stretch.to.min(end));
     stretches
 }
 
 /// Returns what counts as progress.
-pub(crate) fn goal(demands: &Demands) -> Selection<'_> {
+fn goal(demands: &Demands) -> Selection<'_> {
     if demands.progress == ProgressOf::Writes { Selection::Writes(demands) } else { Selection::All }
 }
 
 /// Returns the subject of "… succeeded" in a message.
-pub(crate) fn none_of(selection: Selection<'_>) -> &'static str {
+fn none_of(selection: Selection<'_>) -> &'static str {
     if matches!(selection, Selection::Writes(_)) { "no write" } else { "nothing" }
 }
 

@@ -1,4 +1,8 @@
-//! Recovery: after the heal the system serves again within the time that the workload allows.
+//! Recovery: after the heal, what has worked before works again, within the time that the workload
+//! allows. The operations of the clients show when each kind did, and the final requests show it
+//! for each key and node.
+
+mod final_requests;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,14 +11,20 @@ use std::time::Duration;
 use checker_base::history::{Access, Cause, History, Stage, View};
 use checker_base::nemesis::FaultLine;
 use checker_base::report::{CheckReport, Fingerprint, Outage, Violation, fingerprint};
+use checker_base::text::last_error;
 use checker_base::verdict::Verdict;
+use checker_timeline::baseline::DEFAULT_LIMIT;
 use checker_timeline::conditions::conditions_at;
+use checker_timeline::demands::Demands;
 use checker_timeline::faults::by_fault;
 use checker_timeline::host::Host;
 use checker_timeline::operator;
 use checker_timeline::outages::{Selection, Timeline};
 use checker_timeline::pauses::writes_held;
 use checker_timeline::responses::is_served;
+use checker_timeline::suite::Outline;
+
+use super::evidence::lost_kinds;
 
 /// Name of the check.
 pub const NAME: &str = "recovery";
@@ -27,7 +37,38 @@ const READ: &str = "read";
 ///
 /// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
 /// the kinds that were not. Runs wait for every kind today, but their histories outlive them.
-pub fn check(history: &History, within: Duration, host: &Host) -> CheckReport {
+pub fn check(history: &History, within: Duration, demands: &Demands, host: &Host) -> CheckReport {
+    let mut report = of_clients(history, within, host);
+    if report.verdict == Verdict::Valid {
+        final_requests::add(&mut report, history, within, demands, host);
+    }
+    report
+}
+
+/// Checks a run that states no limit. Missing the default is no violation, and nor is it any news
+/// if the system had no majority, or the run no end. Returns nothing then, and for a pass.
+pub fn without_limit(history: &History, demands: &Demands, host: &Host) -> Option<CheckReport> {
+    let within = Duration::from_nanos(DEFAULT_LIMIT);
+    let report = check(history, within, demands, host);
+    if report.verdict != Verdict::Invalid && !report.is_exempt() {
+        return None;
+    }
+    // A test command may run for any time, and `operations` reports a system that never served.
+    let lost = lost_kinds(history);
+    let has_served = history.views().any(|it| is_served(&it));
+    if Outline::of(history).is_some() && lost.is_empty() || !has_served {
+        return None;
+    }
+    if report.is_exempt() {
+        return Some(report);
+    }
+    let last_failure = history.views().rfind(|operation| lost.contains(operation.kind()));
+    let error = last_failure.as_ref().map(last_error).unwrap_or_default();
+    let detail = format!("{}, the default of `recovers_within`{error}", report.detail);
+    Some(CheckReport::new(NAME, Verdict::Unknown, detail))
+}
+
+fn of_clients(history: &History, within: Duration, host: &Host) -> CheckReport {
     let Some(heal) = history.phase("heal").map(|heal| heal.time) else {
         return CheckReport::new(NAME, Verdict::Unknown, "the run ended before the heal");
     };
@@ -65,14 +106,6 @@ fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> C
         Some(wait) => wait.evaluate(history, within, host),
         None => recovered(&waits, &not_awaited),
     }
-}
-
-/// Whether the system had a healthy majority after the heal, and clients asked it for so long.
-pub(super) fn could_recover(history: &History, heal: u64, within: Duration) -> bool {
-    !interrupted(history)
-        && !stopped_early(history, within)
-        && no_majority(history, heal).is_none()
-        && no_healthy_majority(history, heal).is_none()
 }
 
 /// Whether an uninterrupted run stopped its clients before the limit.
@@ -248,8 +281,7 @@ impl<'a> Wait<'a> {
     fn describe(&self) -> String {
         let length = self.length().as_secs_f64();
         let what = match self.kind {
-            Some(kind) if kind.starts_with(['a', 'e', 'i', 'o', 'u']) => format!(" an {kind}"),
-            Some(kind) => format!(" a {kind}{}", self.of_key()),
+            Some(kind) => format!(" {}{}", with_article(kind), self.of_key()),
             None => String::new(),
         };
         match self.served {
@@ -271,13 +303,7 @@ impl<'a> Wait<'a> {
         if self.served.is_none() && self.length() <= within {
             return unknown("the history ends too soon after the heal");
         }
-        if operator::gave_up(history) {
-            return unknown("the cluster needed an operator, who gave up");
-        }
-        if let Some(why) = no_majority(history, self.heal) {
-            return unknown(&why);
-        }
-        if let Some(why) = no_healthy_majority(history, self.heal) {
+        if let Some(why) = why_unable(history, self.heal) {
             return unknown(&why);
         }
         let limit = within.as_nanos() as u64;
@@ -304,6 +330,14 @@ impl<'a> Wait<'a> {
         .with_outage(Outage::during(self.since()..self.until(history)));
         CheckReport::invalid(NAME, summary, vec![violation])
     }
+}
+
+/// Says why the system cannot be expected to serve after the heal, if it cannot.
+fn why_unable(history: &History, heal: u64) -> Option<String> {
+    if operator::gave_up(history) {
+        return Some("the cluster needed an operator, who gave up".into());
+    }
+    no_majority(history, heal).or_else(|| no_healthy_majority(history, heal))
 }
 
 /// Says why no majority is left after the heal, if none is.
@@ -353,6 +387,11 @@ fn beyond_budget(history: &History, heal: u64) -> Option<&str> {
         history.nemesis().iter().filter(|event| FaultLine::of(event).beyond_budget().is_some());
     let beyond: BTreeSet<_> = beyond.filter_map(|event| event.fault.as_deref()).collect();
     not_healed(history, heal).into_iter().find(|id| beyond.contains(id))
+}
+
+fn with_article(kind: &str) -> String {
+    let article = if kind.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
+    format!("{article} {kind}")
 }
 
 /// The time at which the history ends.

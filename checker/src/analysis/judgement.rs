@@ -25,12 +25,15 @@ pub struct Judgement {
     /// What the faults did to the system.
     #[serde(default)]
     pub incidents: Vec<Incident>,
-    /// What makes a pass worth less.
+    /// What keeps the run from passing, although no check fails.
     #[serde(default)]
     pub warnings: Vec<Warning>,
-    /// The warnings that the workload accepts. `--deny-warnings` ignores them.
+    /// The warnings that the workload accepts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_warnings: Vec<Warning>,
+    /// What a reader should know of the run. It changes no verdict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<Warning>,
 }
 
 impl Judgement {
@@ -46,7 +49,14 @@ impl Judgement {
             incidents: Vec::new(),
             warnings: Vec::new(),
             allowed_warnings: Vec::new(),
+            notes: Vec::new(),
         }
+    }
+
+    /// Merges the verdicts of the checks again, after some have changed.
+    pub(super) fn merge_checks(&mut self) {
+        let verdicts = self.checks.iter().map(|check| check.verdict);
+        self.verdict = verdicts.fold(Verdict::Valid, Verdict::merge);
     }
 
     /// Returns the report of a check.

@@ -3,14 +3,15 @@
 use checker_base::history::{Access, History};
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
-use checker_run_checks::warnings::{OutageLimits, warnings};
+use checker_run_checks::warnings::{self, OutageLimits};
 use checker_run_checks::{availability, progress};
 use checker_timeline::demands::ProgressOf;
 
 use super::judgement::Judgement;
 use crate::checks::Run;
 
-/// Adds the warnings to a verdict that has its reports and its incidents.
+/// Adds the warnings and notes to a verdict that has its reports and its incidents. A warning that
+/// the workload does not accept makes a pass unknown.
 pub(super) fn add(verdict: &mut Judgement, history: &History, run: &Run) {
     let has_failed = |name| verdict.check(name).is_some_and(reports_outage);
     let limits = OutageLimits {
@@ -19,13 +20,13 @@ pub(super) fn add(verdict: &mut Judgement, history: &History, run: &Run) {
         is_reported: has_failed(progress::NAME) || has_failed(availability::NAME),
         of_writes: write_limit(run),
     };
-    for warning in warnings(run.degradation(history), &verdict.incidents, limits) {
-        if run.plan.demands.allowed_warnings.contains(&warning.kind) {
-            verdict.allowed_warnings.push(warning);
-        } else {
-            verdict.warnings.push(warning);
-        }
-    }
+    let found = warnings::find(run.degradation(history), &verdict.incidents, limits);
+    let allowed = &run.plan.demands.allowed_warnings;
+    (verdict.allowed_warnings, verdict.warnings) =
+        found.warnings.into_iter().partition(|warning| allowed.contains(&warning.kind));
+    verdict.notes = found.notes;
+    verdict.checks.extend(warnings::report(&verdict.warnings));
+    verdict.merge_checks();
 }
 
 /// An outage that a slow host may explain must not hide one that it cannot.

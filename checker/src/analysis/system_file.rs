@@ -13,6 +13,7 @@ use checker_base::text::name;
 use checker_base::verdict::Verdict;
 use checker_run_checks::client_errors::{ClientError, Exchanges};
 use checker_run_checks::evidence;
+use checker_run_checks::unknown_outcomes::is_overloaded;
 use checker_timeline::demands::ClientKind;
 
 use super::ambiguity;
@@ -39,6 +40,11 @@ pub(super) enum Clients {
 impl Doubts<'_> {
     /// Makes the checks unknown whose verdict may come from the file.
     pub(super) fn apply(&self, verdict: &mut Judgement) -> Clients {
+        if is_overloaded(self.history) {
+            // The warning `unknown-outcomes` says what to change.
+            withdraw_outages(verdict);
+            return Clients::Worked;
+        }
         let Some(client) = self.run.plan.demands.client else { return Clients::Worked };
         let has_rules = client == ClientKind::Rules;
 
@@ -152,6 +158,5 @@ fn report(doubt: String, verdict: &mut Judgement) {
         Some(check) => *check = report,
         None => verdict.checks.push(report),
     }
-    let verdicts = verdict.checks.iter().map(|check| check.verdict);
-    verdict.verdict = verdicts.fold(Verdict::Valid, Verdict::merge);
+    verdict.merge_checks();
 }

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
-use checker_base::report::CheckReport;
+use checker_base::report::{CheckReport, Warning, WarningKind};
 use checker_base::verdict::{FailureReason, Verdict};
+use checker_run_checks::warnings;
 
 use super::judgement::Judgement;
 use crate::checks::{self, Class, Tag, has_tag};
@@ -65,7 +66,15 @@ impl<'a> Unknown<'a> {
         self.is_due_to_host() && unknown_checks(self.run).all(is_explained)
     }
 
+    /// Returns the warning that gives the reason, if one does.
+    pub fn warning(&self) -> Option<&'a Warning> {
+        first_warning(self.check, self.run)
+    }
+
     fn host_has_affected(&self, check: &CheckReport) -> bool {
+        if check.name == warnings::NAME {
+            return Warning::are_due_to_host(&self.run.warnings);
+        }
         let Some(host) = unknown_checks(self.run).find(|it| Class::of(it) == Class::Host) else {
             return false;
         };
@@ -79,6 +88,9 @@ impl<'a> Unknown<'a> {
 
     /// Says what to do.
     pub fn next_step(&self) -> String {
+        if let Some(warning) = self.warning() {
+            return warning.advice.clone();
+        }
         match &self.check.attachments.failed_hook {
             Some(hook) => {
                 format!(
@@ -114,6 +126,9 @@ impl<'a> Unknown<'a> {
 
     /// Whether a check is unknown by chance, so that another attempt may well decide it.
     fn is_bad_luck(&self, check: &CheckReport) -> bool {
+        if check.name == warnings::NAME {
+            return self.run.warnings.iter().all(Warning::is_bad_luck);
+        }
         let saw_violation = check.has_possible_violation || check.is_exempt();
         if saw_violation {
             return false;
@@ -146,6 +161,12 @@ impl Explanation {
         if check.attachments.doubts_system_file {
             return Self::SystemFile;
         }
+        match first_warning(check, run) {
+            Some(warning) if warning.slow_host => return Self::SlowHost,
+            Some(warning) if warning.kind == WarningKind::UnknownOutcomes => return Self::Symptom,
+            Some(warning) if warning.is_bad_luck() => return Self::Other,
+            _ => {}
+        }
         let has_successes = run.operations.values().any(|counts| counts.ok > 0);
         let has_only_errors = !has_successes && !run.failures.is_empty();
         let is_symptom = if has_only_errors {
@@ -172,6 +193,11 @@ impl Explanation {
 
 fn unknown_checks(run: &Judgement) -> impl Iterator<Item = &CheckReport> {
     run.checks.iter().filter(|check| check.verdict == Verdict::Unknown)
+}
+
+/// Returns the warning that a check reports, if it is the check `warnings`.
+fn first_warning<'a>(check: &CheckReport, run: &'a Judgement) -> Option<&'a Warning> {
+    run.warnings.first().filter(|_| check.name == warnings::NAME)
 }
 
 #[cfg(test)]

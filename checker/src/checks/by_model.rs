@@ -3,6 +3,7 @@
 use checker_algorithms::linearizability::Limits;
 use checker_base::history::History;
 use checker_base::models::Model;
+use checker_base::nemesis::Note;
 use checker_base::options::Options;
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
@@ -78,17 +79,30 @@ pub(crate) fn needs_whole_history(model: Model) -> bool {
     )
 }
 
-/// Time in which the host was slow does not count towards `redelivers_within`.
+/// A run that states no `redelivers_within` has used its default. That is no promise of the broker,
+/// so a message that is stuck for longer is no violation.
 fn check_delivery(history: &History, options: &Options) -> CheckReport {
+    let report = check_delivery_within(history, options, options.redelivers_within);
+    let has_used_default = options.redelivers_within.is_none()
+        && Note::ConsumersReplaced.lines(history).next().is_some();
+    if report.verdict != Verdict::Valid || !has_used_default {
+        return report;
+    }
+    let default = delivery::REDELIVERS_WITHIN.as_nanos() as u64;
+    let by_default = check_delivery_within(history, options, Some(default));
+    if by_default.verdict != Verdict::Invalid {
+        return by_default;
+    }
+    let cause = "the workload does not state `expect.redelivers_within`";
+    CheckReport::possible_violation(delivery::NAME, by_default.summary(), cause)
+}
+
+/// Time in which the host was slow does not count towards the limit.
+fn check_delivery_within(history: &History, options: &Options, limit: Option<u64>) -> CheckReport {
     let host = Host::of(history, options.slow_host);
-    let report = delivery::check(
-        history,
-        options.guarantee(),
-        options.redelivers_within,
-        options.redelivers_within,
-    );
+    let report = delivery::check(history, options.guarantee(), limit, limit);
     Exemption::apply(host.slow_final_reads(history), report, |exemption| {
-        let extended = |slow: u64| options.redelivers_within.map(|it| it.saturating_add(slow));
+        let extended = |slow: u64| limit.map(|it| it.saturating_add(slow));
         let stuck_after = extended(host.slow_first_drain(history));
         delivery::check(history, options.guarantee(), extended(exemption.slow), stuck_after)
     })

@@ -60,8 +60,9 @@ impl Check for Progress {
     }
 }
 
-/// Whether the healed system serves as it did before. Without a limit for that, the comparison with
-/// the baseline stands beside the longest time without a success.
+/// Whether the healed system serves as it did before. Without a limit for that, it has a report
+/// only if it does not, and the comparison with the baseline stands beside the longest time without
+/// a success.
 pub(super) struct Recovery;
 
 impl Check for Recovery {
@@ -70,7 +71,8 @@ impl Check for Recovery {
         let degradation = run.degradation(input.history);
         let Some(within) = run.plan.expect.recovers_within.map(Duration::from_nanos) else {
             let remark = degradation.remark().map(|text| (availability::NAME, text));
-            return Ok(Output { remark, ..Output::default() });
+            let report = recovery::without_limit(input.history, &run.plan.demands, &run.host);
+            return Ok(Output { report, remark, ..Output::default() });
         };
 
         // The rate matters only if the system served again in time.
@@ -113,7 +115,7 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<CheckReport> 
 /// Checks recovery. A violation becomes unknown if a test command was still running at the limit,
 /// because the system may have been serving it.
 fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> CheckReport {
-    let report = recovery::check(input.history, within, &run.host);
+    let report = recovery::check(input.history, within, &run.plan.demands, &run.host);
     let heal = input.history.phase("heal").map_or(0, |heal| heal.time);
     let limit = heal.saturating_add(within.as_nanos() as u64);
     if report.verdict == Verdict::Invalid && commands::is_busy_at(input.history, limit) {
@@ -146,8 +148,8 @@ pub(super) fn faults_effective(input: &Input<'_>, run: &Run) -> Option<CheckRepo
     Some(faults_effective::check(input.history, &run.plan.expect.faults))
 }
 
-pub(super) fn evidence(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
-    evidence::check(input.history, run.plan.expect.recovers_within.is_some())
+pub(super) fn evidence(input: &Input<'_>, _: &Run) -> Option<CheckReport> {
+    evidence::check(input.history)
 }
 
 pub(super) fn split_votes(input: &Input<'_>, run: &Run) -> Option<CheckReport> {

@@ -8,7 +8,7 @@ use checker_run_checks::consensus::{
 use checker_run_checks::{
     availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
     invariants, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
-    run_complete,
+    run_complete, warnings,
 };
 use checker_timeline::host;
 
@@ -97,7 +97,8 @@ pub(super) static CHECKS: &[Row] = &[
     row(When::Run(&[availability::NAME]), &OfRun(runs::availability), Class::Outage, LOOK_UP),
     row(When::Run(&[progress::NAME]), &Progress, Class::Outage, LOOK_UP),
     row(When::Run(&[recovery::NAME]), &Recovery, Class::Outage,
-        "read the logs of the nodes, and let the last faults leave a healthy majority")
+        "read the logs of the nodes; if the system may take so long, state its limits with \
+         `expect.recovers_within` and `expect.progress`")
         .cause(3),
     row(When::Run(&[convergence::NAME]), &OfRun(|i, run| convergence::check(i.history, &run.host)),
         Class::Lag, LOOK_UP),
@@ -109,7 +110,6 @@ pub(super) static CHECKS: &[Row] = &[
         Class::Completeness,
         "read the logs of the nodes; to fail if a key stays unreadable, set `expect.recovers_within`")
         .cause(7).tags(&[Tag::NeedsResponses]),
-    // Above all, it notices a system that does not serve at the end.
     row(When::Run(&[evidence::NAME]), &OfRun(runs::evidence),
         Class::Outage, "compare the errors in the report with the system file and the nodes' logs")
         .cause(4).tags(&[Tag::QuotesErrors]),
@@ -126,6 +126,10 @@ pub(super) static CHECKS: &[Row] = &[
     row(When::Always(run_complete::NAME), &Always(runs::run_complete),
         Class::Completeness, "read the logs of the nodes, and repeat the run")
         .tags(&[Tag::ReportsIncompleteRun]),
+    // Warnings depend on the other reports, so `analysis/run_warnings.rs` adds this one.
+    row(When::Run(&[warnings::NAME]), &OfRun(|_, _| None), Class::Evidence,
+        "follow the advice of each warning, or accept it with `expect.allow_warnings`")
+        .cause(4).tags(&[Tag::QuotesErrors]),
 ];
 
 const fn row(when: When, check: &'static dyn Check, class: Class, next_step: &'static str) -> Row {

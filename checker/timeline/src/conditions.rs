@@ -3,7 +3,8 @@
 //! The harness records a `conditions` line whenever that changes (`docs/nemesis-lines.md`). It
 //! names what faults touch. The lines of the faults themselves say which nodes did not run at all
 //! and which links were cut, and that matters, too: a leader whose links are slow or lossy may stay
-//! in office and serve no client, whereas a leader that is dead or isolated is replaced.
+//! in office and serve no client, whereas a leader that is dead or isolated is replaced. So is one
+//! whose disk hangs.
 
 mod roles;
 #[cfg(test)]
@@ -17,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use self::roles::Roles;
 pub use self::roles::non_voters;
-use super::faults::by_fault;
+use super::faults::{by_fault, is_disk_stall};
 
 /// A fault that begins or ends is recorded in several lines. What they say in between lasts no
 /// longer than this, in nanoseconds, and deposes no leader.
@@ -37,6 +38,14 @@ pub enum Premise {
     Majority,
     /// One voter, and its links to and from enough others for a majority: partial connectivity.
     OneVoter,
+}
+
+/// What it means that a fault touches a node that may lead, and does not stop it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SlowLeader {
+    /// It may stay in office and serve no client, so no progress can be demanded.
+    Excuses,
+    Ignored,
 }
 
 /// What is healthy from one moment on.
@@ -66,7 +75,7 @@ pub struct Conditions {
     outage: Outage,
 }
 
-/// Nodes that do not run at all, and links on which nothing passes.
+/// Nodes that do not run at all or whose disk hangs, and links on which nothing passes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Outage {
     stopped: BTreeSet<String>,
@@ -158,7 +167,13 @@ pub fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
 }
 
 /// Finds every time in which a majority was healthy throughout. None lies within another.
-pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<HealthyStretch> {
+pub fn healthy_stretches(
+    periods: &[Period],
+    premise: Premise,
+    slow_leader: SlowLeader,
+    end: u64,
+) -> Vec<HealthyStretch> {
+    let is_excused = slow_leader == SlowLeader::Excuses;
     let begin = |place: usize| periods.get(place).map_or(end, |period| period.from);
     let mut stretches: Vec<HealthyStretch> = Vec::new();
     // A stretch never ends before the one that began earlier. So no period is added twice.
@@ -171,7 +186,7 @@ pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<
         }
         // `all` accumulates everything that faults touch during the stretch.
         let mut all = touched.since(first, conditions);
-        if conditions.leader_may_be_impaired() {
+        if is_excused && conditions.leader_may_be_impaired() {
             continue;
         }
         let Some(mut voters) = all.untouched_voters(premise) else {
@@ -181,7 +196,7 @@ pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<
         // Extend the stretch while some majority stays untouched.
         while let Some(Period { conditions: new, .. }) = periods.get(next) {
             let is_brief = begin(next + 1).saturating_sub(begin(next)) <= TRANSITION_MAX;
-            let may_impair_leader = || !is_brief && new.leader_may_be_impaired();
+            let may_impair_leader = || is_excused && !is_brief && new.leader_may_be_impaired();
             if new.voters != conditions.voters || may_impair_leader() {
                 break;
             }
@@ -240,7 +255,7 @@ impl Outage {
     /// What a fault stops altogether, from the lines that say what was done and what was planned.
     fn of(done: &Event, plan: Option<&Event>) -> Self {
         let mut outage = Self::default();
-        if Effect::StopsNodes.starts_with(&done.f) {
+        if Effect::StopsNodes.starts_with(&done.f) || plan.is_some_and(is_disk_stall) {
             let names = FaultLine::of(done).nodes().filter_map(|line| line.node());
             outage.stopped = names.map(str::to_string).collect();
         }
@@ -326,6 +341,22 @@ impl Conditions {
         self.all_voters().into_iter().filter(|node| self.can_lead(node))
     }
 
+    /// Those of them whose links to clients a fault touches.
+    pub fn leaders_out_of_reach(&self) -> impl Iterator<Item = &String> {
+        self.possible_leaders().filter(|node| self.clients_impaired.contains(*node))
+    }
+
+    /// The nodes that a partition cuts off from a majority that could go on without them.
+    pub(crate) fn minority(&self) -> BTreeSet<&str> {
+        if self.outage.cut.is_empty() || self.possible_leaders().next().is_none() {
+            return BTreeSet::new();
+        }
+        let ends = BTreeSet::from_iter(self.outage.cut.iter().flat_map(|(from, to)| [from, to]));
+        let cut_off =
+            ends.into_iter().filter(|node| !self.is_majority(|it| !self.is_cut(node, it)));
+        cut_off.map(String::as_str).collect()
+    }
+
     /// Whether the voters are known, and no majority of them can be expected to serve: faults touch
     /// each of them, or a node that may lead.
     pub fn leaves_no_healthy_majority(&self) -> bool {
@@ -381,13 +412,15 @@ impl Conditions {
 
     /// Whether a node runs, and can exchange messages with a majority.
     fn can_lead(&self, node: &String) -> bool {
-        let Outage { stopped, cut } = &self.outage;
-        let is_cut = |from: &String, to: &String| cut.contains(&(from.clone(), to.clone()));
-        let reaches = |other: &String| {
-            let is_apart = is_cut(node, other) || is_cut(other, node);
-            !stopped.contains(other) && !is_apart
-        };
-        !stopped.contains(node) && self.is_majority(|other| other == node || reaches(other))
+        let stopped = &self.outage.stopped;
+        !stopped.contains(node)
+            && self.is_majority(|other| !stopped.contains(other) && !self.is_cut(node, other))
+    }
+
+    /// Whether nothing passes between two nodes, in at least one direction.
+    fn is_cut(&self, one: &str, other: &str) -> bool {
+        let cut = &self.outage.cut;
+        cut.contains(&(one.into(), other.into())) || cut.contains(&(other.into(), one.into()))
     }
 
     /// Whether no fault keeps a node from leading a majority and from serving clients.

@@ -66,6 +66,11 @@ pub fn by_fault(history: &History, stage: Stage) -> BTreeMap<Option<&str>, &Even
     lines
 }
 
+/// Whether the plan of a fault is to let file operations hang.
+pub fn is_disk_stall(plan: &Event) -> bool {
+    plan.value["disk"]["stall"] == true
+}
+
 /// Builds the report of a fault from the lines of its stages.
 fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport {
     let kind = plan.value.as_object().and_then(|plan| plan.keys().next());

@@ -9,6 +9,7 @@ pub mod conditions;
 pub mod demands;
 pub mod disk_losses;
 pub mod faults;
+pub mod final_requests;
 pub mod host;
 pub mod last_reads;
 pub mod leaders;

@@ -170,6 +170,13 @@ impl Tracker {
         self.nodes.get(node).is_some_and(Node::has_served_since_heal)
     }
 
+    /// Lists the kinds of operations that have succeeded on a node, and need no leader.
+    pub fn owed_kinds(&self, node: &str, leaders: Leaders) -> Vec<String> {
+        let kinds = self.nodes.get(node).into_iter().flat_map(|node| &node.kinds);
+        let owed = kinds.filter(|(f, kind)| kind.has_succeeded && self.needs_no_leader(f, leaders));
+        owed.map(|(f, _)| f.clone()).collect()
+    }
+
     /// Returns what a node should have done since the heal, and has not. A node that no client has
     /// asked within the period `recently` falls short of nothing.
     pub fn shortfall(

@@ -1,10 +1,10 @@
 //! The exits of processes, and the forbidden lines that they print.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History, Stage};
 use checker_base::nemesis::Effect::DisturbsCalls;
-use checker_base::nemesis::{EndCause, FaultLine, NodeLine, Note, reports_memory_error};
+use checker_base::nemesis::{EndCause, FaultKind, FaultLine, NodeLine, Note, reports_memory_error};
 use serde_json::Value;
 
 /// Marks of a timeout, in lower case.
@@ -44,8 +44,8 @@ impl<'a> Symptom<'a> {
         self.evidence.end_cause() == Some(EndCause::MemoryError)
     }
 
-    /// Whether it is a memory error, or a line about one. A line that a living process printed has
-    /// no recorded cause.
+    /// Whether it is a memory error, or a line about one. A line that matched a pattern has no
+    /// recorded cause.
     pub fn shows_memory_error(&self) -> bool {
         let mut lines = self.lines().chain(self.crash_lines());
         let is_unread = self.evidence.end_cause().is_none();
@@ -79,8 +79,7 @@ impl<'a> Symptom<'a> {
 
 /// A node that did not start at the end of a fault.
 pub struct FailedStart<'a> {
-    /// The last line of the fault, and its entry for the node.
-    pub end: &'a Event,
+    /// The entry for the node in the last line of the fault.
     pub line: NodeLine<&'a Value>,
     pub symptom: Symptom<'a>,
 }
@@ -92,6 +91,8 @@ pub struct Processes<'a> {
     incarnations: BTreeMap<(&'a str, u64), u64>,
     /// The start time of each process.
     starts: BTreeMap<Process<'a>, u64>,
+    /// The processes that an upgrade or a rollback started.
+    upgraded: BTreeSet<Process<'a>>,
 }
 
 impl<'a> Processes<'a> {
@@ -106,6 +107,13 @@ impl<'a> Processes<'a> {
                     processes.incarnations.insert((node, pid), incarnation);
                     processes.starts.insert((node, incarnation), event.time);
                 }
+                if event.f == FaultKind::Upgrade.start()
+                    && let Some(node) = line.node()
+                {
+                    processes
+                        .upgraded
+                        .insert((node, processes.incarnation(line).saturating_add(1)));
+                }
             }
         }
         processes
@@ -114,6 +122,11 @@ impl<'a> Processes<'a> {
     /// Returns when a process was started, unless it is the first of its node or failed to start.
     pub fn start(&self, process: Process<'a>) -> Option<u64> {
         self.starts.get(&process).copied()
+    }
+
+    /// Whether an upgrade or a rollback started a process, on the data of another version.
+    pub fn is_of_upgrade(&self, process: Process<'a>) -> bool {
+        self.upgraded.contains(&process)
     }
 
     /// Returns the incarnation of the process that a fault hit.
@@ -149,7 +162,7 @@ impl<'a> Processes<'a> {
             let evidence = line.did_not_start().or_else(|| line.refused_damaged_data())?;
             let incarnation = self.incarnation(line).saturating_add(1);
             let symptom = Symptom { node: line.node()?, time: end.time, incarnation, evidence };
-            Some(FailedStart { end, line, symptom })
+            Some(FailedStart { line, symptom })
         })
     }
 }

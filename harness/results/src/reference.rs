@@ -130,7 +130,7 @@ const SYNONYMS: &[(&[&str], &[&str])] = &[
 /// Returns every entry with its heading.
 pub fn entries() -> Vec<(&'static str, Entry)> {
     let others = [
-        ("Warnings", WarningKind::all().map(warning).collect()),
+        ("Warnings and notes", WarningKind::current().map(warning).collect()),
         ("Terms", manual::terms()),
         ("Keys of workloads", keys::<Workload>()),
         ("Keys of system files", keys::<SystemFile>()),
@@ -441,7 +441,7 @@ mod tests {
     #[test]
     fn every_warning_is_explained() {
         let entries = entries();
-        for kind in WarningKind::all() {
+        for kind in WarningKind::current() {
             let found = lookup(kind.name(), &entries);
             let is_explained =
                 |(title, it): &(_, Entry)| *title == "Warnings" && it.text.len() > 10;

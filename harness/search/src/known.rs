@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use checker::report::{
-    Warning, WarningKind, check_of, is_named_by, is_outage, status_only, without_detail,
-    without_signature,
+    check_of, is_named_by, is_outage, status_only, without_detail, without_signature,
 };
 use checker::run_checks::node_logs;
 use faultline_base::bounded_file::read_text;
@@ -52,16 +51,22 @@ impl Known {
         known
     }
 
-    /// Returns a warning for each line that is none of these fingerprints.
+    /// Returns a warning for each line that is none of these fingerprints, or too broad for one.
     pub fn not_among(&self, seen: &BTreeSet<&str>) -> Vec<String> {
-        let is_matched = |line: &str| seen.iter().any(|violation| accepts(line, violation));
-        let lines = self.lines.iter().filter(|(line, _)| !is_matched(line));
-        let seen: Vec<_> = seen.iter().copied().collect();
-        let warning = |(line, at): (&String, &usize)| {
-            let hint = suggest(line, &seen);
-            format!("{}:{at}: no run has the violation `{line}`{hint}", self.path.display())
-        };
-        lines.map(warning).collect()
+        let seen = Vec::from_iter(seen.iter().copied());
+        let mut warnings = Vec::new();
+        for (line, number) in &self.lines {
+            let mut named = seen.iter().filter(|violation| is_named_in(line, violation));
+            let problem = match named.clone().next() {
+                None => format!("no run has the violation `{line}`{}", suggest(line, &seen)),
+                Some(_) => match named.find(|violation| self.is_too_broad(line, violation)) {
+                    Some(crash) => refusal_of_broad_line(split_needs(crash).0),
+                    None => continue,
+                },
+            };
+            warnings.push(format!("{}:{number}: {problem}", self.path.display()));
+        }
+        warnings
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -70,41 +75,37 @@ impl Known {
 
     /// Whether some line accepts a fingerprint, which may be followed by the faults that it needs.
     pub(crate) fn contains(&self, violation: &str) -> bool {
-        self.lines.keys().any(|line| accepts(line, violation))
+        self.lines.keys().any(|line| self.accepts_by(line, violation))
     }
 
     /// Whether a line accepts this fingerprint by its signature, and does not accept every crash.
     pub(crate) fn names(&self, fingerprint: &str) -> bool {
         let signed = without_detail(fingerprint);
-        self.lines.keys().any(|line| line.starts_with(signed) && accepts(line, fingerprint))
+        self.lines.keys().any(|line| line.starts_with(signed) && self.accepts_by(line, fingerprint))
     }
 
-    /// Warns if the line for a crash would accept other crashes too, which its author may not know.
-    pub fn broad_line(&self, fingerprint: &str) -> Option<Warning> {
-        // An outage may have no signature that recurs, so its line must pass `--deny-warnings`.
-        if is_outage(fingerprint) {
-            return None;
-        }
+    fn accepts_by(&self, line: &str, violation: &str) -> bool {
+        is_named_in(line, violation) && !self.is_too_broad(line, violation)
+    }
+
+    /// Whether the line for a crash would accept other crashes too, and does not say so. An outage
+    /// may have no signature that recurs, so its line needs none.
+    fn is_too_broad(&self, line: &str, violation: &str) -> bool {
+        let (fingerprint, _) = split_needs(violation);
         let broad = without_detail(fingerprint);
-        let advice = if broad != fingerprint {
-            format!("if this is the known crash, replace the line by `{fingerprint}`")
-        } else if status_only(fingerprint) == Some(fingerprint) {
-            "let the node print a message or a backtrace when it crashes".into()
-        } else {
-            return None;
-        };
-        let (_, number) = self.lines.iter().find(|(line, _)| split_needs(line).0 == broad)?;
-        if self.deliberately_broad.contains(number) {
-            return None;
-        }
-        let advice = format!("{advice}; to accept them all, end the line with `{ANY_DETAIL}`");
-        let message = format!("{}:{number} may accept different crashes", self.path.display());
-        Some(Warning::new(WarningKind::BroadKnownLine, message, &advice))
+        let may_be_any_crash =
+            broad != fingerprint || status_only(fingerprint) == Some(fingerprint);
+        may_be_any_crash
+            && !is_outage(fingerprint)
+            && split_needs(line).0 == broad
+            && !self.deliberately_broad.contains(&self.lines[line])
     }
 
     /// Whether a line has the fingerprint, alone or with the faults that it needs.
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
-        self.lines.keys().any(|line| accepts(split_needs(line).0, fingerprint))
+        self.lines.keys().any(|line| {
+            is_named_in(split_needs(line).0, fingerprint) && !self.is_too_broad(line, fingerprint)
+        })
     }
 }
 
@@ -115,13 +116,25 @@ pub(crate) fn stands_for(name: &str, fingerprint: &str) -> bool {
 }
 
 /// Whether a line names a violation, and has the same faults if it has any.
-fn accepts(line: &str, violation: &str) -> bool {
+fn is_named_in(line: &str, violation: &str) -> bool {
     let (name, required) = split_needs(line);
     let (fingerprint, needs) = split_needs(violation);
     // A line has lost its last quote, such as the one that closes the pattern of `node-logs`.
     let is_named = is_named_by(fingerprint, name)
         || without_signature(fingerprint).trim_end_matches(QUOTES) == name;
     is_named && (required.is_none() || required == needs)
+}
+
+fn refusal_of_broad_line(crash: &str) -> String {
+    let advice = if without_detail(crash) == crash {
+        "let the node print a message or a backtrace when it crashes".into()
+    } else {
+        format!("if this is the known crash, replace the line by `{crash}`")
+    };
+    format!(
+        "this line fits different crashes, so it accepts none: {advice}; to accept them all, end \
+         the line with `{ANY_DETAIL}`"
+    )
 }
 
 /// Separates a fingerprint from the faults that a finding of a search needs.
@@ -164,7 +177,7 @@ mod tests {
         let kind = "progress: no write succeeded";
         let lease = format!("{kind} -- without a leader / no lease / peer is down");
         let peers = format!("{kind} -- without a leader / no peers / peer is down");
-        assert!(list(kind).contains(&lease) && list(kind).broad_line(&lease).is_none());
+        assert!(list(kind).contains(&lease));
         assert!(list(&lease).contains(&lease) && !list(&lease).contains(&peers));
 
         let part = list(&format!("{kind} -- no lease"));
@@ -207,24 +220,23 @@ mod tests {
             assert_eq!(known.contains(fingerprint), is_accepted, "{line}");
             assert_eq!(known.mentions(fingerprint), is_accepted, "{line}");
             assert_eq!(known.names(fingerprint), is_accepted, "{line}");
-            assert_eq!(known.broad_line(fingerprint), None, "{line}");
         }
     }
 
     #[test]
-    fn line_without_the_detail_of_a_crash_accepts_it_with_a_warning() {
+    fn line_without_the_detail_of_a_crash_accepts_it_only_with_a_star() {
         let status = "nodes-alive: … terminated unexpectedly with exit code 1";
         let no_vote = format!("{status} -- no vote, no leader");
         let no_entry = format!("{status} -- no entry");
         let exception = format!("{status}, KeyError in append");
 
         assert!(list(&no_vote).contains(&no_vote) && !list(&no_vote).contains(&no_entry));
-        assert!(list(status).contains(&no_vote) && !list(status).contains(&exception));
-        assert!(list(status).broad_line(&no_vote).unwrap().advice.contains(&no_vote));
-        assert!(list(status).broad_line(status).is_some());
+        for crash in [no_vote.as_str(), status] {
+            assert!(!list(status).contains(crash) && !list(status).mentions(crash));
+            assert!(list(status).not_among(&[crash].into())[0].ends_with("` -- *`"));
+        }
         let any = list(&format!("{status} -- *"));
-        assert!(any.contains(&no_vote) && any.contains(status) && any.broad_line(status).is_none());
-        assert!(list(&no_vote).broad_line(&no_vote).is_none());
-        assert!(list(&exception).broad_line(&exception).is_none());
+        assert!(any.contains(&no_vote) && any.contains(status) && !any.contains(&exception));
+        assert!(list(&exception).contains(&exception));
     }
 }

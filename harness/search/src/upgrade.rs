@@ -4,6 +4,9 @@
 //! that reader's errors. Fields that are no longer read need no step. Nor do the summaries: nothing
 //! reads `campaign.json`, and a `search.json` lacks at most its `origins`.
 
+use checker::report::{Warning, WarningKind};
+use checker::run_checks::warnings;
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 /// What a report says of results up to d54aa7dd, whose origin cannot be filled in.
@@ -15,11 +18,20 @@ pub(crate) const NO_SHARDS: &str = "Nor did it record their shards, so some may 
 /// What releases up to 2852b448 called some stale reads. Up to 29748b8e, it was their alias.
 const FORMER_STALE_READ: &str = "linearizable: impossible result";
 
+/// What releases up to 29748b8e stored among the warnings of a run.
+const NOTES: [WarningKind; 4] = [
+    WarningKind::NoFailover,
+    WarningKind::ExitCodeOnly,
+    WarningKind::NoControl,
+    WarningKind::ChangedStatus,
+];
+
 type Object = Map<String, Value>;
 
 /// Upgrades a line of `trials.jsonl`.
 pub(crate) fn campaign_line(mut line: Value) -> Value {
     let Some(Value::Object(run)) = line.get_mut("trial") else { return line };
+    count_warnings(run);
     if field(run, "outcome") == "undecided" {
         add_unknown_check(run);
     }
@@ -44,6 +56,20 @@ pub(crate) fn search_line(mut line: Value) -> Value {
         }
     }
     line
+}
+
+/// Up to 29748b8e, a run with warnings was stored as a pass, and only `--deny-warnings` made it
+/// unknown. The warnings that are notes now never do.
+fn count_warnings(run: &mut Object) {
+    if field(run, "outcome") != "valid" {
+        return;
+    }
+    let stored = Vec::<Warning>::deserialize(field(run, "warnings")).unwrap_or_default();
+    let counting = Vec::from_iter(stored.into_iter().filter(|it| !NOTES.contains(&it.kind)));
+    let Some(report) = warnings::report(&counting) else { return };
+    run.insert("outcome".into(), "undecided".into());
+    run.insert("reason".into(), format!("{}: {}", report.name, report.detail).into());
+    run.insert("slow_host".into(), Warning::are_due_to_host(&counting).into());
 }
 
 /// Releases up to d54aa7dd stored only the reason of an unknown run, or of an attempt.

@@ -22,7 +22,7 @@ use faultline_systems::load::load_with;
 use faultline_systems::raft::PlantedBug;
 
 use super::links::adapt_links;
-use super::output::{OutputArguments, WarningArguments};
+use super::output::{DenyWarnings, OutputArguments};
 use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
 
@@ -87,7 +87,7 @@ pub(super) struct CampaignArguments {
     #[command(flatten)]
     output: OutputArguments,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
 }
 
 /// Arguments that name accepted failures.
@@ -134,13 +134,6 @@ pub(super) struct LabelArguments {
     pub(super) label: Option<String>,
 }
 
-/// Applies `--deny-warnings` to the exit code.
-pub(super) fn apply_warnings(summary: &mut Summary, warnings: WarningArguments) {
-    if warnings.deny_warnings {
-        summary.deny_warnings();
-    }
-}
-
 /// Warns of known violations that no run has.
 pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
     for warning in known.unmatched(results) {
@@ -181,7 +174,7 @@ impl CampaignArguments {
             if let Some(error) = error.map(|error| format!("{error:#}")) {
                 summary.add_error(run_failed(&error), &error);
             }
-            apply_warnings(&mut summary, self.warnings);
+
             write_campaign(
                 directory,
                 results,

@@ -19,7 +19,7 @@ use faultline_spec::{map_file, objects};
 use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
 use super::model_arguments::ModelArguments;
-use super::output::{ReportOutput, WarningArguments};
+use super::output::{DenyWarnings, ReportOutput};
 use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a check.
@@ -45,7 +45,7 @@ pub(super) struct CheckArguments {
     #[command(flatten)]
     output: ReportOutput,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
     /// Check a history while it is being written, until the first violation, its end, or Ctrl-C
     /// (docs/online.md)
     #[arg(long)]
@@ -167,17 +167,13 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
 
-    let mut verdict = analysis.judgement.clone();
-    if arguments.warnings.deny_warnings {
-        report::deny_warnings(&mut verdict);
-    }
-    show(arguments, &verdict);
+    show(arguments, &analysis.judgement);
     arguments.checking.advise(&analysis);
     if analysis.model.family() != Family::Transactions && arguments.drawings.is_some() {
         let model = analysis.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_requested_files(arguments, &settings, &analysis, &verdict)
+    write_requested_files(arguments, &settings, &analysis)
 }
 
 /// Offers a draft for a file in no native format.
@@ -194,8 +190,8 @@ fn write_requested_files(
     arguments: &CheckArguments,
     settings: &Settings,
     checked: &Analysis,
-    verdict: &Judgement,
 ) -> Exit {
+    let verdict = &checked.judgement;
     if let Some(file) = &arguments.report {
         report::write_page(&arguments.path, verdict, &settings.read_options(), file)
             .map_err(run_failed)?;

@@ -187,5 +187,5 @@ fn conclude(name: &str, kinds: Kinds, file: &SystemFile) {
         out!("not tried: {}", sanitize::line(&untried.join(", ")));
     }
     let workload = if kinds == Kinds::OfWorkload { &file_name } else { "WORKLOAD" };
-    out!("next: faultline run {workload} --seed 1 --deny-warnings");
+    out!("next: faultline run {workload} --seed 1");
 }

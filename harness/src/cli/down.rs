@@ -14,7 +14,7 @@ use faultline_results::stored::read_verdict;
 
 use super::detached::{await_exit, show_messages};
 use super::live::{default_run, end_cluster};
-use super::output::{ReportOutput, WarningArguments};
+use super::output::{DenyWarnings, ReportOutput};
 use super::{Exit, run_failed};
 
 /// Arguments of the end of a cluster.
@@ -28,10 +28,10 @@ pub(super) struct DownArguments {
     #[command(flatten)]
     output: ReportOutput,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
 }
 
-pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> Exit {
+pub(super) fn down(DownArguments { run, output, .. }: &DownArguments) -> Exit {
     let run = run.clone().map_or_else(default_run, Ok)?;
     // Another cluster may become the latest meanwhile.
     let run = run.read_link().map_or_else(|_| run.clone(), |name| run.with_file_name(name));
@@ -40,8 +40,7 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     drop(File::open(&run).map(Lock::wait));
     await_exit(&run);
     show_messages(&run);
-    let mut record = stored(&run).map_err(run_failed)?;
-    warnings.apply(&mut record).map_err(run_failed)?;
+    let record = stored(&run).map_err(run_failed)?;
     output.show(&record);
     if let Outcome::Checked { run_verdict, .. } = &record.outcome
         && record.exit_code() == ExitCode::Undecided
@@ -67,7 +66,6 @@ fn stored(run: &Path) -> anyhow::Result<RunRecord> {
         took: ended.duration_since(humantime::parse_rfc3339(&info.started)?).unwrap_or_default(),
         outcome: Outcome::Checked { directory: run.into(), info: info.into(), run_verdict },
         earlier: Vec::new(),
-        denies_warnings: false,
         reproduction: None,
         shortage: None,
     })

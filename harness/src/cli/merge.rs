@@ -8,11 +8,11 @@ use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
 use faultline_results::report::{campaign_summary, nights_summary, write_campaign};
 use faultline_search::campaign::{self, Known};
-use faultline_search::nights::{Compared, Night, Nights, Rules};
+use faultline_search::nights::{Compared, Night, Nights};
 use faultline_search::search::{self, is_search};
 
-use super::campaign::{KnownArguments, SlowHostArguments, apply_warnings, warn_of_unmatched};
-use super::output::{OutputArguments, WarningArguments};
+use super::campaign::{KnownArguments, SlowHostArguments, warn_of_unmatched};
+use super::output::{DenyWarnings, OutputArguments};
 use super::search::{show, summarize};
 use super::{Exit, run_failed, usage};
 
@@ -37,7 +37,7 @@ pub(super) struct MergeArguments {
     #[command(flatten)]
     output: OutputArguments,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
 }
 
 /// A file that cannot be read is an error. The reports are still written, so that they show what
@@ -69,8 +69,8 @@ impl MergeArguments {
         if let Err(error) = archive.copy_examples(&summary, &self.parts) {
             err!("faultline: not all runs are copied: {}", sanitize::line(&format!("{error:#}")));
         }
-        let nights = self.compare(|| Night::of_campaign(out, results, self.rules(known)), known);
-        apply_warnings(&mut summary, self.warnings);
+        let nights = self.compare(|| Night::of_campaign(out, results, known), known);
+
         let compared = Compared { summary: &summary, earlier: nights.as_ref() };
         write_campaign(out, results, known, &compared)?;
         warn_of_unmatched(known, results);
@@ -101,18 +101,14 @@ impl MergeArguments {
             summary.add_error(usage(error), error);
         }
         let nights = self.compare(|| Night::of_search(out, &summary), known);
-        show(summary, nights.as_ref(), out, known, self.output, self.warnings).map_err(run_failed)
+        show(summary, nights.as_ref(), out, known, self.output).map_err(run_failed)
     }
 
     fn compare(&self, tonight: impl FnOnce() -> Night, known: &Known) -> Option<Nights> {
         if self.earlier.is_empty() {
             return None;
         }
-        Some(Nights::read(&tonight(), &self.earlier, &self.parts, self.rules(known)))
-    }
-
-    fn rules<'a>(&self, known: &'a Known) -> Rules<'a> {
-        Rules { known, denies_warnings: self.warnings.deny_warnings }
+        Some(Nights::read(&tonight(), &self.earlier, &self.parts, known))
     }
 
     fn out(&self, default: &'static str) -> &Path {

@@ -6,13 +6,11 @@ use std::path::Path;
 
 use checker::analysis::Judgement;
 use checker::report::Warning;
-use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_results::report::{self, Invocation, Outcome, RunRecord};
-use faultline_search::runner::Conclusion;
 use serde::Serialize;
 
 /// What to print.
@@ -39,28 +37,11 @@ pub(super) struct ReportOutput {
     full: bool,
 }
 
-/// What warnings do.
+/// A flag that existing pipelines pass. What it asked for is the default.
 #[derive(Clone, Copy, Debug, Default, Args)]
-pub(super) struct WarningArguments {
-    /// Exit with 3 instead of 0 if a run has a warning (docs/verdicts.md)
-    #[arg(long)]
-    pub(super) deny_warnings: bool,
-}
-
-impl WarningArguments {
-    /// Applies them to a run and its reports.
-    pub(super) fn apply(self, run: &mut RunRecord) -> anyhow::Result<()> {
-        if self.deny_warnings { run.deny_warnings() } else { Ok(()) }
-    }
-
-    /// Returns the exit code of a command, and says so if warnings have changed it.
-    pub(super) fn exit_code(self, conclusion: Conclusion) -> ExitCode {
-        let conclusion = conclusion.denying_warnings(self.deny_warnings);
-        if conclusion.is_denied() {
-            err!("faultline: {}", Conclusion::DENIED);
-        }
-        conclusion.exit_code()
-    }
+pub(super) struct DenyWarnings {
+    #[arg(long, hide = true)]
+    deny_warnings: bool,
 }
 
 impl OutputArguments {

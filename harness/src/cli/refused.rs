@@ -40,7 +40,6 @@ impl Refused {
             took: Duration::ZERO,
             outcome: Outcome::Failed(sanitize::line(&reason)),
             earlier: Vec::new(),
-            denies_warnings: false,
             reproduction: None,
             shortage: None,
         }

@@ -151,6 +151,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         commit: super::COMMIT,
         fail_fast: false,
         ends_after_violation: false,
+        watches: true,
         hold: false,
         publish: Vec::new(),
         ready: None,

@@ -31,7 +31,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
 use super::links::adapt_links;
-use super::output::{ReportOutput, WarningArguments};
+use super::output::{DenyWarnings, ReportOutput};
 use super::refused::Refused;
 use super::signals::{interrupt_on_signals, next_signal};
 use super::{Exit, run_failed, usage};
@@ -91,7 +91,7 @@ pub(super) struct RunOptions {
     #[command(flatten)]
     output: ReportOutput,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
     /// JUnit report of all runs [default: junit.xml in the directory of runs]
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -125,6 +125,9 @@ pub(super) struct RunOptions {
     /// Begin no further rule after a violation, as the runs of a search do
     #[arg(long, hide = true)]
     end_after_violation: bool,
+    /// Do not watch the healed system after the last rule, as the runs of a search do
+    #[arg(long, hide = true)]
+    no_watch: bool,
     /// The directory in which the runs of a campaign share prepared clusters
     #[arg(long, value_name = "DIR", hide = true)]
     prepared: Option<PathBuf>,
@@ -298,7 +301,6 @@ pub(super) async fn perform(
         took,
         outcome,
         earlier: Vec::new(),
-        denies_warnings: false,
         reproduction: None,
         shortage,
     };
@@ -370,11 +372,7 @@ impl RunOptions {
 
     /// Returns the flags that a repetition of a run needs, each after a space.
     pub(super) fn flags(&self, trust: bool) -> String {
-        let switches = [
-            (" --fail-fast", self.fail_fast),
-            (" --trust", trust),
-            (" --deny-warnings", self.warnings.deny_warnings),
-        ];
+        let switches = [(" --fail-fast", self.fail_fast), (" --trust", trust)];
         let given = switches.into_iter().filter_map(|(flag, is_given)| is_given.then_some(flag));
         out_flag(&self.out) + &String::from_iter(given)
     }
@@ -482,24 +480,15 @@ impl RunOptions {
         loop {
             let run = perform(workload, file, seed, options, interrupt, held).await;
             let has_retries = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
-            if !has_retries || !run.may_repeat(self.warnings.deny_warnings) {
+            if !has_retries || !run.may_repeat() {
                 let run = run.reproducing(&workload.reproduces);
-                return self.apply_warnings(RunRecord { earlier, ..run }, options);
+                return RunRecord { earlier, ..run };
             }
-            let run = self.apply_warnings(run, options);
             let number = earlier.len() + 1;
             let reason = sanitize::line(&run.reason());
             err!("faultline: attempt {number} was unknown, and is repeated: {reason}");
             earlier.push(run);
         }
-    }
-
-    fn apply_warnings(&self, mut run: RunRecord, options: &Options) -> RunRecord {
-        if let Err(error) = self.warnings.apply(&mut run) {
-            explain_failure(&error, &options.command);
-            run.outcome = Outcome::Failed(sanitize::line(&format!("{error:#}")));
-        }
-        run
     }
 
     /// Returns the number of runs of all workloads.
@@ -532,6 +521,7 @@ impl RunOptions {
             commit: super::COMMIT,
             fail_fast: self.fail_fast,
             ends_after_violation: self.end_after_violation,
+            watches: !self.no_watch,
             hold: self.hold,
             publish: self.publish.clone(),
             ready: self.ready.clone(),

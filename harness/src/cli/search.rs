@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use checker::report::{Warning, check_of};
-use checker::verdict::{ExitCode, Verdict};
+use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::bounded_file::read_text;
 use faultline_base::console::{Screen, err, out};
@@ -14,13 +14,11 @@ use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
-use faultline_results::report::{
-    self, GitHub, nights_summary, search_line, search_summary, write_search,
-};
+use faultline_results::report::{self, nights_summary, search_line, search_summary, write_search};
 use faultline_results::stored::read_verdict;
 use faultline_search::campaign::{Known, Shard};
 use faultline_search::nights::{Compared, Nights};
-use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
+use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_search::shrink::{Reproduction, unchecked_outage};
 use faultline_spec::workload::Fault;
@@ -31,7 +29,7 @@ use faultline_systems::system_file::file::SystemFile;
 use super::campaign::{KnownArguments, LabelArguments};
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
 use super::links::adapt_links;
-use super::output::{OutputArguments, WarningArguments};
+use super::output::{DenyWarnings, OutputArguments};
 use super::run::fresh_seed;
 use super::signals::interrupt_in_background;
 use super::{Exit, run_failed, usage, usage_in_lines};
@@ -81,7 +79,7 @@ pub(super) struct SearchArguments {
     #[command(flatten)]
     output: OutputArguments,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
     #[command(flatten)]
     assumed: AssumedMissing,
 }
@@ -155,8 +153,7 @@ impl SearchArguments {
         if let Some((code, error)) = &error {
             summary.add_error(*code, error);
         }
-        let code =
-            show(summary, None, archive.directory(), &search.known, self.output, self.warnings)?;
+        let code = show(summary, None, archive.directory(), &search.known, self.output)?;
         if interrupt.is_cancelled() {
             let directory = archive.directory().display();
             err!(
@@ -184,18 +181,14 @@ pub(super) fn summarize(archive: &Archive, known: &Known) -> anyhow::Result<Summ
 
 /// Writes the reports into the directory of a search, and prints the page.
 pub(super) fn show(
-    mut summary: Summary,
+    summary: Summary,
     earlier: Option<&Nights>,
     directory: &Path,
     known: &Known,
     output: OutputArguments,
-    warnings: WarningArguments,
 ) -> anyhow::Result<ExitCode> {
-    let conclusion = Conclusion::new(summary.exit_code, !summary.warnings.is_empty());
-    summary.exit_code = warnings.exit_code(conclusion);
     let compared = Compared { summary: &summary, earlier };
     write_search(directory, &compared)?;
-    GitHub::warn(summary.warnings.iter().map(ToString::to_string));
     for warning in known.not_among(&summary.known_lines().iter().map(String::as_str).collect()) {
         err!("faultline: {}", sanitize::line(&warning));
     }
@@ -207,7 +200,6 @@ pub(super) fn show(
         out!("report  {}", directory.join("report.html").display());
     } else if !output.json(&compared) {
         out!("{}", search_line(&summary, &screen));
-        super::output::warn(&summary.warnings);
     }
     Ok(summary.exit_code)
 }
@@ -234,9 +226,7 @@ fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()
     info.command = RunPlan { workload, seed: info.seed, variant: archive.variant() }.command();
     suspicion.command = Some(info.command.clone());
     let Some(mut verdict) = read_verdict(&run)? else { return Ok(()) };
-    if verdict.verdict == Verdict::Valid {
-        verdict.warnings.insert(0, Warning::suspicion(suspicion.text.clone()));
-    }
+    verdict.notes.insert(0, Warning::suspicion(suspicion.text.clone()));
     report::write(&run, &info, &verdict)
 }
 

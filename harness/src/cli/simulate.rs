@@ -12,7 +12,7 @@ use faultline_base::sanitize;
 use faultline_os::processes::Programs;
 use faultline_results::report::{self, Outcome, RunRecord};
 use faultline_run::{Finished, Options, Simulated, simulation};
-use faultline_search::runner::{Conclusion, Runner};
+use faultline_search::runner::Runner;
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::{ReportOutput, WarningArguments};
+use super::output::{DenyWarnings, ReportOutput};
 use super::run::{check_out, fresh_seed, load};
 use super::{Exit, run_failed, usage};
 
@@ -47,7 +47,7 @@ pub(super) struct SimulateArguments {
     #[command(flatten)]
     output: ReportOutput,
     #[command(flatten)]
-    warnings: WarningArguments,
+    _deny_warnings: DenyWarnings,
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,
@@ -91,12 +91,8 @@ impl SimulateArguments {
         if self.repeat == 1 {
             self.output.announce(&format!("{} with seed {first}, simulated", workload.name));
         }
-        let mut summary = Summary {
-            workload: &workload.name,
-            first_seed: first,
-            denies_warnings: self.warnings.deny_warnings,
-            ..Summary::default()
-        };
+        let mut summary =
+            Summary { workload: &workload.name, first_seed: first, ..Summary::default() };
         let began = Instant::now();
         let seeds = (0..self.repeat).map(|offset| first.wrapping_add(offset));
         let simulate = |seed| {
@@ -150,7 +146,6 @@ impl SimulateArguments {
             started: info.started.clone(),
             took,
             earlier: Vec::new(),
-            denies_warnings: false,
             reproduction: None,
             shortage: None,
             outcome: Outcome::Checked {
@@ -159,8 +154,7 @@ impl SimulateArguments {
                 run_verdict,
             },
         };
-        let mut run = run.reproducing(&workload.reproduces);
-        self.warnings.apply(&mut run)?;
+        let run = run.reproducing(&workload.reproduces);
         report::write_junit_of_run(&run)?;
         self.output.show(&run);
         Ok(())
@@ -180,6 +174,7 @@ impl SimulateArguments {
             ready: None,
             fail_fast: false,
             ends_after_violation: false,
+            watches: true,
             limits: self.limits.limits(),
             compresses: false,
             reports_passes: !self.report_failures_only,
@@ -195,9 +190,6 @@ impl SimulateArguments {
     fn command(&self, file: &Path, seed: u64) -> String {
         let mut command = format!("faultline simulate {} --seed {seed}", quoted(file));
         command += &workload_flags(&self.settings, self.plant);
-        if self.warnings.deny_warnings {
-            command += " --deny-warnings";
-        }
         command + &out_flag(&self.out)
     }
 }
@@ -210,8 +202,6 @@ struct Summary<'a> {
     runs: u64,
     invalid: u64,
     unknown: u64,
-    /// Whether a pass with a warning counts as unknown.
-    denies_warnings: bool,
     /// How many runs violated each check, and the first seed.
     violated: BTreeMap<String, (u64, u64)>,
     /// The time that passed in the simulations.
@@ -237,9 +227,8 @@ impl Summary<'_> {
         let run_verdict = &simulated.finished.run_verdict;
         let before = self.code();
         self.runs += 1;
-        let code = Conclusion::of(run_verdict).denying_warnings(self.denies_warnings).exit_code();
-        self.invalid += u64::from(code == ExitCode::Violation);
-        self.unknown += u64::from(code == ExitCode::Undecided);
+        self.invalid += u64::from(run_verdict.verdict == Verdict::Invalid);
+        self.unknown += u64::from(run_verdict.verdict == Verdict::Unknown);
         for check in run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             let (count, _first_seed) = self.violated.entry(check.name.clone()).or_insert((0, seed));
             *count += 1;

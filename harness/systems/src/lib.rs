@@ -23,5 +23,5 @@ pub use self::outcome::{Ending, Outcome};
 pub use self::setup::Setup;
 pub use self::status::{KnownLeader, LogEnds, Members, ReadCounts, StateDigest, Status};
 pub use self::system::{
-    HookFailure, MemberChange, Monitor, Operator, Refusal, Roster, SetupError, System,
+    HookFailure, LogRule, MemberChange, Monitor, Operator, Refusal, Roster, SetupError, System,
 };

@@ -73,6 +73,11 @@ impl Outcome {
         Self { error: Some(MISMATCH.into()), ..Self::refused(operation, "") }.because(Cause::State)
     }
 
+    /// Whether the system did its work. A refusal that depends on the data counts.
+    pub fn is_served(&self) -> bool {
+        self.event_type == EventType::Ok || self.cause == Some(Cause::State)
+    }
+
     /// Creates the outcome of a request that got no response.
     pub fn no_response(operation: &Operation, cause: Cause, error: impl Into<String>) -> Self {
         let event_type = if cause == Cause::NotSent { EventType::Fail } else { EventType::Info };

@@ -46,6 +46,11 @@ pub trait System: Debug + Send + Sync {
         self.printed(node, incarnation, line)
     }
 
+    /// Returns what the system says about a line in the log of a node.
+    fn log_rule(&self, _line: &str) -> Option<LogRule<'_>> {
+        None
+    }
+
     /// Returns the most bytes of a line of standard output. A longer one comes in pieces.
     fn line_bytes_max(&self) -> u64 {
         64 * 1024
@@ -306,4 +311,13 @@ impl From<String> for SetupError {
     fn from(why: String) -> Self {
         Self { why, node: None }
     }
+}
+
+/// What `logs` of a system file says about a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LogRule<'a> {
+    /// The server logs it on purpose.
+    Allow,
+    /// It matches this pattern, and is a violation.
+    Convict(&'a str),
 }

@@ -57,7 +57,7 @@ fn manual_has_every_check() {
 #[test]
 fn manual_has_every_warning() {
     let manual = read("docs/verdicts.md");
-    for name in WarningKind::all().map(WarningKind::name) {
+    for name in WarningKind::current().map(WarningKind::name) {
         assert!(manual.contains(&format!("`{name}`")), "{name} needs a row in docs/verdicts.md");
     }
 }

@@ -11,8 +11,8 @@ const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
 /// The names of the sanitizers, without the suffix `Sanitizer`.
 const SANITIZERS: [&str; 6] =
     ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
-/// The headers with which runtimes and glibc report a memory error or a data race.
-const MEMORY_ERRORS: [&str; 11] = [
+/// The headers with which runtimes report a memory error or a data race.
+const MEMORY_ERRORS: [&str; 5] = [
     // It follows reports that may have come long before the exit.
     "ThreadSanitizer: reported ",
     // Go and the JVM catch the signal, and print its name.
@@ -20,12 +20,36 @@ const MEMORY_ERRORS: [&str; 11] = [
     "#  SIGSEGV (0xb)",
     "WARNING: DATA RACE",
     "fatal error: concurrent map ",
+];
+/// The messages of glibc for a corrupt heap or stack that name no function. These two lists follow
+/// its `malloc/malloc.c` and `debug/`.
+const GLIBC_ERRORS: [&str; 11] = [
     "double free or corruption (",
-    "free(): double free detected",
-    "malloc(): ",
     "corrupted size vs. prev_size",
+    "corrupted double-linked list",
+    "invalid fastbin entry (free)",
+    "break adjusted to free malloc space",
+    "malloc: top chunk is corrupt",
+    // Its own assertions since 2.36. Earlier ones name `malloc.c`.
+    "Fatal glibc error: malloc",
+    // Until 2.25, one of these preceded every message.
+    "*** Error in `",
+    "*** glibc detected ***",
     "*** stack smashing detected ***",
     "*** buffer overflow detected ***",
+];
+/// The functions with which the others begin, as in `free(): invalid pointer`.
+const GLIBC_FUNCTIONS: [&str; 10] = [
+    "malloc",
+    "free",
+    "realloc",
+    "munmap_chunk",
+    "mremap_chunk",
+    "malloc_consolidate",
+    "int_mallinfo",
+    "__malloc_info",
+    "tcache_thread_shutdown",
+    "_int_memalign",
 ];
 
 /// Why a process ended. If several apply, the greatest counts.
@@ -67,5 +91,15 @@ pub fn reports_memory_error(line: &str) -> bool {
     let counts_races = line.contains("Found ") && line.ends_with(" data race(s)");
     counts_races
         || SANITIZER_PREFIXES.into_iter().filter_map(sanitizer).any(|it| SANITIZERS.contains(&it))
-        || MEMORY_ERRORS.iter().any(|header| line.contains(header))
+        || MEMORY_ERRORS.iter().chain(&GLIBC_ERRORS).any(|header| line.contains(header))
+        || is_error_of_glibc_function(line)
+        || line.contains(": malloc.c:") && line.contains(": Assertion ")
+}
+
+/// `perror` begins its text with a capital, as in `malloc(): Cannot allocate memory`.
+fn is_error_of_glibc_function(line: &str) -> bool {
+    let Some((before, message)) = line.split_once("(): ") else { return false };
+    let function = before.rsplit(|it: char| !it.is_alphanumeric() && it != '_').next();
+    GLIBC_FUNCTIONS.contains(&function.unwrap_or_default())
+        && message.starts_with(char::is_lowercase)
 }

@@ -247,6 +247,12 @@ impl Violation {
         Self { outage: outage.into(), ..self }
     }
 
+    /// Returns the time at which to look for its cause: the beginning of an outage, or else when it
+    /// became certain.
+    pub fn moment(&self) -> Option<u64> {
+        self.outage.as_ref().map(|outage| outage.began).or(self.time)
+    }
+
     /// Returns the steps of the explanation for a report about many runs. A long one loses its
     /// middle, because the causes come last.
     pub fn brief_explanation(&self) -> Vec<String> {

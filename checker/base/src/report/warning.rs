@@ -1,11 +1,12 @@
-//! What makes a pass worth less without making it wrong. A warning changes no verdict.
+//! What keeps a run from passing, although no check fails. A *note* has the same form. It says what
+//! a correct system gets in ordinary use, and changes no verdict.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumIter, EnumMessage, IntoEnumIterator, IntoStaticStr};
 
-/// An entry of `warnings` in `verdict.json`.
+/// An entry of `warnings` or `notes` in `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Warning {
@@ -21,7 +22,7 @@ pub struct Warning {
     pub slow_host: bool,
 }
 
-/// The kinds of warnings. A name never changes, and `faultline explain` prints its comment.
+/// The kinds of warnings and notes. A name never changes, and `faultline explain` prints its comment.
 #[derive(
     Clone,
     Copy,
@@ -40,12 +41,17 @@ pub struct Warning {
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum WarningKind {
-    /// The leader was down or isolated and the other nodes were a majority, but none of them ever
-    /// took over. So the run did not test failover.
+    /// A note: the leader was down or isolated and the other nodes were a majority, but none of
+    /// them ever took over. So the run did not test failover.
     NoFailover,
-    /// A healthy majority accepted no write for over 5 s, or seems to have missed
-    /// `expect.progress`. Say with that key how long an outage may be, or set it to `off`.
+    /// A healthy majority accepted no write for over 10 s, or may have missed `expect.progress`.
+    /// Say with that key how long an outage may be.
     WriteOutage,
+    /// A step waited in vain for writes or for a node, or a rule for the system to recover.
+    ExpiredWait,
+    /// Without any fault, most operations of a kind had an unknown outcome, or most requests timed
+    /// out. Such a history fits almost any bug.
+    UnknownOutcomes,
     /// After an incident, the system did not serve as it did before within `recovers_within`: it
     /// had more errors, less than half the rate, or ten times the latency.
     Degraded,
@@ -63,22 +69,21 @@ pub enum WarningKind {
     WeakFault,
     /// `info_exits` or `info_output` excused a failure of a test command that no fault explains.
     FailureOutsideIncident,
-    /// Test commands printed nothing, had no assertions, and used no protocol that Faultline reads.
-    /// So only their exit code shows that they work.
+    /// A note: test commands printed nothing, had no assertions, and used no protocol that
+    /// Faultline reads. So only their exit code shows that they work.
     ExitCodeOnly,
-    /// No test command ran against some node, because there are fewer clients than nodes.
+    /// Only in stored results and workloads: no test command ran against some node.
     UntestedNode,
-    /// No control showed that the drivers need a working system.
+    /// A note: no control showed that the drivers need a working system.
     NoControl,
     /// In a system without a leader, one node gave only errors to a kind of request after the heal.
     RejectingNode,
-    /// A kind of request that test commands sent only at their start got another status after the
-    /// heal. That is harmless if it creates something, such as a table.
+    /// A note: a kind of request that test commands sent only at their start got another status
+    /// after the heal. That is harmless if it creates something, such as a table.
     ChangedStatus,
-    /// A line of `--allow-known` has accepted a crash, and would accept other crashes too: it has
-    /// only a signal or an exit code, or lacks the end of the signature.
+    /// Only in stored workloads: a line of `--allow-known` would accept different crashes.
     BroadKnownLine,
-    /// A search saw something in this run for which no check fails, such as a panic in a log.
+    /// A note: a search saw something in this run for which no check fails.
     Suspicion,
     /// A warning of a later version of Faultline.
     #[serde(other)]
@@ -86,9 +91,14 @@ pub enum WarningKind {
 }
 
 impl WarningKind {
-    /// Lists the kinds that this version gives.
+    /// Lists the kinds that a workload may name.
     pub fn all() -> impl Iterator<Item = Self> {
         Self::iter().filter(|kind| *kind != Self::Other)
+    }
+
+    /// Lists the kinds that runs and searches get.
+    pub fn current() -> impl Iterator<Item = Self> {
+        Self::all().filter(|kind| !matches!(kind, Self::UntestedNode | Self::BroadKnownLine))
     }
 
     /// Returns its name in JSON: `no-failover`.
@@ -103,9 +113,6 @@ impl WarningKind {
 }
 
 impl Warning {
-    pub const FOR_FAILOVER: &str =
-        "make sure that the other nodes can vote, and that the fault outlasts an election";
-
     pub fn new(kind: WarningKind, message: String, advice: &str) -> Self {
         Self { kind, message, advice: advice.into(), slow_host: false }
     }
@@ -115,11 +122,6 @@ impl Warning {
         let message = format!("{}, but the host was slow", self.message);
         let advice = "repeat the run with less load on this machine, or with `--retries`".into();
         Self { message, advice, slow_host: true, ..self }
-    }
-
-    /// Warns that a search did not test failover.
-    pub fn no_failover(message: String) -> Self {
-        Self::new(WarningKind::NoFailover, message, Self::FOR_FAILOVER)
     }
 
     /// Puts a suspicion of a search on the page of its run.
@@ -133,12 +135,16 @@ impl Warning {
         !warnings.is_empty() && warnings.iter().all(|warning| warning.slow_host)
     }
 
-    /// Whether it is about the system, and not about the workload.
+    /// Whether it says that the system did not serve.
     pub fn is_outage(&self) -> bool {
-        matches!(
-            self.kind,
-            WarningKind::WriteOutage | WarningKind::Degraded | WarningKind::StuckReplica
-        )
+        use WarningKind::{Degraded, ExpiredWait, StuckReplica, WriteOutage};
+        matches!(self.kind, WriteOutage | Degraded | StuckReplica | ExpiredWait)
+    }
+
+    /// Whether another run may lack it by chance, and would hide no bug then.
+    pub fn is_bad_luck(&self) -> bool {
+        use WarningKind::{LowRate, NoWriteBeforeFaults, WeakFault};
+        self.slow_host || matches!(self.kind, WeakFault | NoWriteBeforeFaults | LowRate)
     }
 }
 

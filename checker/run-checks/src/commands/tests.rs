@@ -2,7 +2,7 @@ use checker_base::history::Event;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::warnings::warnings;
+use crate::warnings;
 
 fn report(outline: Value, steps: Value) -> CheckReport {
     check(&history(outline, steps))
@@ -253,8 +253,8 @@ fn warnings_of_pass(outline: &Value, steps: Value) -> String {
         calms: &[],
         limit: Default::default(),
     };
-    let warnings = warnings(degradation, &[], Default::default());
-    warnings.into_iter().map(|it| it.kind.name()).collect()
+    let found = warnings::find(degradation, &[], Default::default());
+    found.warnings.into_iter().chain(found.notes).map(|it| it.kind.name()).collect()
 }
 
 #[test]

@@ -1,21 +1,57 @@
-//! Warnings for a test suite that passed on weak evidence. Each function returns its message, or
-//! `None` if the warning does not apply.
+//! Warnings and notes for a test suite with weak evidence. Each function returns its message, or
+//! `None` if it does not apply.
 
 use std::collections::BTreeSet;
 
 use checker_base::history::Event;
 use checker_base::text::{counted, printable, seconds};
+use checker_timeline::leaders::Leaders;
 
 use super::errors::distinct_errors;
-use super::{End, RESPONSES, Suite};
+use super::{End, Execution, RESPONSES, Suite};
 
 /// The most distinct errors that a warning names.
 const ERRORS_MAX: usize = 2;
 
 /// Warns of allowed failures that no fault explains.
 pub(crate) fn tolerated_outside_incidents(suite: &Suite<'_>) -> Option<String> {
-    let allowed = suite.ended_as(End::Tolerated);
-    let failures = Vec::from_iter(allowed.filter(|it| it.in_incident == Some(false)));
+    let (_, unexplained) = failures_outside_incidents(suite);
+    describe_failures(unexplained)
+}
+
+/// Describes those that may be the refusals of a replica.
+pub(crate) fn refusals_of_replicas(suite: &Suite<'_>) -> Option<String> {
+    let (refusals, _) = failures_outside_incidents(suite);
+    describe_failures(refusals)
+}
+
+/// Returns the allowed failures outside incidents: first those that may be a replica's refusal,
+/// then the others. A failure may be one if its command works on another node, and has never
+/// worked on this one unless that led.
+fn failures_outside_incidents<'a>(
+    suite: &'a Suite<'_>,
+) -> (Vec<&'a Execution>, Vec<&'a Execution>) {
+    let leaders = Leaders::of(suite.history);
+    let mut working = BTreeSet::new();
+    let mut working_as_replica = BTreeSet::new();
+    for success in suite.ended_as(End::Ok) {
+        working.insert(&success.command);
+        // A probe sees a new leader late, so the next one counts too.
+        let next = leaders.next_change(success.ended).unwrap_or(success.ended);
+        if [success.began, next].iter().all(|time| leaders.at(*time) != success.target.as_ref()) {
+            working_as_replica.insert((&success.command, &success.target));
+        }
+    }
+    let failures = suite.ended_as(End::Tolerated).filter(|it| it.in_incident == Some(false));
+    failures.partition(|it| {
+        let may_be_replica = it.target.is_some() && leaders.at(it.began) != it.target.as_ref();
+        may_be_replica
+            && working.contains(&it.command)
+            && !working_as_replica.contains(&(&it.command, &it.target))
+    })
+}
+
+fn describe_failures(failures: Vec<&Execution>) -> Option<String> {
     let first = failures.first()?.ended;
     Some(format!(
         "`info_exits` or `info_output` excused {} outside any incident, the first at {} ({})",
@@ -23,23 +59,6 @@ pub(crate) fn tolerated_outside_incidents(suite: &Suite<'_>) -> Option<String> {
         seconds(first),
         distinct_errors(failures, ERRORS_MAX).join("; ")
     ))
-}
-
-/// Warns of nodes that were the target of none of the drivers that run outside the nodes.
-pub(crate) fn untested_nodes(suite: &Suite<'_>) -> Option<String> {
-    let mut tested = BTreeSet::new();
-    for execution in &suite.executions {
-        if execution.runs_under_faults() && execution.node.is_none() {
-            // A driver without a target may ask any node.
-            tested.insert(execution.target.as_ref()?);
-        }
-    }
-    let untested = suite.serving.nodes.iter().filter(|node| !tested.contains(node));
-    let names = Vec::from_iter(untested.map(|node| printable(node))).join(", ");
-    if tested.is_empty() || names.is_empty() {
-        return None;
-    }
-    Some(format!("no driver ran against {names}"))
 }
 
 /// Warns of a node whose responses after the heal were errors.

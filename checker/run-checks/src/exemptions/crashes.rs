@@ -1,14 +1,15 @@
 //! Decides who is to blame for the exit of a process, or for a forbidden line in its log.
 
 use checker_base::history::{Event, History, Outcome, View};
-use checker_base::nemesis::ProcessEnd;
+use checker_base::nemesis::{EndCause, ProcessEnd};
 use checker_base::report::{CheckReport, Violation};
+use checker_base::text::printable;
 use checker_timeline::between::completed_between;
 use checker_timeline::conditions::{Period, has_one_voter, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::faults;
 use checker_timeline::responses::is_served;
-use checker_timeline::symptoms::{Processes, Symptom};
+use checker_timeline::symptoms::{Process, Processes, Symptom};
 
 use super::disks::{Disks, Disturbance, Trouble};
 use super::{refusals, shared_disks};
@@ -72,7 +73,7 @@ impl<'a> Exemptions<'a> {
         if let Some(blame) = by_disk {
             return blame;
         }
-        match self.cause_in_setup(symptom) {
+        match self.refusal_of_version(symptom).or_else(|| self.cause_in_setup(symptom)) {
             Some(cause) => Blame::Unknown(cause),
             None => Blame::System,
         }
@@ -82,6 +83,11 @@ impl<'a> Exemptions<'a> {
     pub(crate) fn refuses_damaged_files(&self, symptom: &Symptom<'_>) -> bool {
         let Some(damage) = self.disks.damage(symptom.process()) else { return false };
         !damage.is_wiped && !self.responses(symptom, damage.healed).any(|it| is_served(&it))
+    }
+
+    /// Whether a process began on files that a fault had damaged, so that it may refuse to serve.
+    pub(crate) fn runs_on_damaged_files(&self, process: Process<'_>) -> bool {
+        self.disks.damage(process).is_some_and(|damage| !damage.is_wiped)
     }
 
     fn blame_disk_of_any_program(&self, symptom: &Symptom<'_>) -> Option<Blame> {
@@ -101,9 +107,22 @@ impl<'a> Exemptions<'a> {
             return Some(Blame::Fault);
         }
 
+        // A node whose disk hangs does right to give way to another.
+        let delays = self.disks.last_disturbance(symptom, Trouble::Delays);
+        if delays.is_some_and(|delays| delays.is_stall && self.is_current(delays, symptom)) {
+            match symptom.evidence.end_cause() {
+                Some(EndCause::Deliberate) => return Some(Blame::Fault),
+                Some(EndCause::Signal) => {
+                    return Some(Blame::Unknown(
+                        "its disk hung, so a watchdog may have ended it".into(),
+                    ));
+                }
+                _ => {}
+            }
+        }
         // A slow disk loses nothing. It can explain only that a program ran out of patience. A
         // stalled call returns at the heal, so the next fault may come before that exit.
-        if let Some(delays) = self.disks.last_disturbance(symptom, Trouble::Delays)
+        if let Some(delays) = delays
             && !self.has_written(symptom, delays.healed)
             && symptom.is_timeout()
         {
@@ -127,6 +146,22 @@ impl<'a> Exemptions<'a> {
             return Some(Blame::Fault);
         }
         Some(late_reaction(errors.fault))
+    }
+
+    /// Quotes a process of another version that exited on purpose before it was ready. It may need
+    /// a migration that the system file lacks.
+    fn refusal_of_version(&self, symptom: &Symptom<'_>) -> Option<String> {
+        let is_refusal = symptom.evidence.end_cause() == Some(EndCause::Deliberate)
+            && self.processes.is_of_upgrade(symptom.process())
+            && self.came_up(symptom).is_none_or(|time| time > symptom.time);
+        let last_line = symptom.evidence.log().rfind(|line| !line.trim().is_empty());
+        let quote = last_line.map(|line| format!("; its log ends with `{}`", printable(line)));
+        is_refusal.then(|| {
+            format!(
+                "it may refuse the data of another version on purpose{}",
+                quote.unwrap_or_default()
+            )
+        })
     }
 
     /// Names what in the test setup can have made a node crash.

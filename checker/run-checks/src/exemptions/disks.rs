@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker_base::history::{Event, History, Stage};
 use checker_base::nemesis::Effect::{DisturbsCalls, ReplacesNodes};
 use checker_base::nemesis::{FaultLine, NodeLine};
-use checker_timeline::faults::by_fault;
+use checker_timeline::faults::{by_fault, is_disk_stall};
 use checker_timeline::symptoms::{Process, Processes, Symptom};
 use serde::Deserialize;
 use serde_json::Value;
@@ -24,6 +24,8 @@ pub(super) struct Disturbance<'a> {
     pub(super) began: u64,
     pub(super) healed: u64,
     trouble: Trouble,
+    /// Whether the operations did not return before the heal.
+    pub(super) is_stall: bool,
     /// The processes of the node that met it, because it outlasts a restart.
     incarnations: Vec<u64>,
 }
@@ -113,8 +115,7 @@ impl<'a> Faults<'a> {
         let mut without_effect = BTreeSet::new();
         for event in history.nemesis() {
             let Some(fault) = event.fault.as_deref() else { continue };
-            let disk = &event.value["disk"];
-            if !disk["delay"].is_null() || disk["stall"] == true {
+            if !event.value["disk"]["delay"].is_null() || is_disk_stall(event) {
                 delays.insert(fault);
             }
             if event.stage != Some(Stage::End) {
@@ -141,6 +142,7 @@ impl<'a> Faults<'a> {
             began: self.plans.get(&Some(fault)).unwrap_or(&evidence).time,
             healed: self.healed(fault),
             trouble: if self.delays.contains(fault) { Trouble::Delays } else { Trouble::Errors },
+            is_stall: self.plans.get(&Some(fault)).is_some_and(|plan| is_disk_stall(plan)),
             incarnations: self.incarnations(fault, node).unwrap_or_else(|| vec![incarnation]),
         }
     }

@@ -2,7 +2,8 @@
 //! serves again.**
 //!
 //! * A disk fault exempts a deliberate exit, until the node has acknowledged a write after the
-//!   heal, or until the next fault (`disks.rs`). A later exit is unknown.
+//!   heal, or until the next fault (`disks.rs`). A later exit is unknown. So is that of another
+//!   version before it was ready, which may have refused the data.
 //! * A call that Faultline refused makes a crash or an outage unknown, until the node has served a
 //!   request (`refusals.rs`). So does the power loss of a shared disk (`shared_disks.rs`).
 //! * Nothing exempts a segmentation fault or a sanitizer's report.

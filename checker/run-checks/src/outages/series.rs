@@ -57,6 +57,8 @@ pub(super) struct Operations<'a> {
     first_served: BTreeMap<ValueId, u64>,
     /// The failures of all groups, in order of invocation.
     failed: Vec<Failure<'a>>,
+    /// When each node served each kind, in order.
+    served_by_node: BTreeMap<(&'a str, Option<&'a str>), Vec<u64>>,
 }
 
 impl<'a> Operations<'a> {
@@ -64,6 +66,7 @@ impl<'a> Operations<'a> {
         let mut groups = BTreeMap::<_, Outcomes<'_>>::new();
         let mut first_served = BTreeMap::new();
         let mut failed = Vec::new();
+        let mut served_by_node = BTreeMap::<_, Vec<_>>::new();
         // An operation that was open when the run ended has not failed yet.
         let ended = timeline.waits(Selection::All).filter(|(it, _)| it.outcome() != Outcome::Open);
         for (operation, wait) in ended {
@@ -71,6 +74,10 @@ impl<'a> Operations<'a> {
             let is_success = timeline.is_success(&operation);
             if is_success {
                 first_served.entry(operation.operation().key).or_insert(wait.end);
+                served_by_node
+                    .entry((operation.kind(), operation.node()))
+                    .or_default()
+                    .push(wait.end);
             } else {
                 failed.push(failure);
             }
@@ -84,7 +91,8 @@ impl<'a> Operations<'a> {
             }
         }
         groups.values_mut().for_each(|outcomes| outcomes.served.sort_unstable());
-        Self { groups, first_served, failed }
+        served_by_node.values_mut().for_each(|times| times.sort_unstable());
+        Self { groups, first_served, failed, served_by_node }
     }
 
     /// Returns the groups that failed during a time, and were never served in it. One that has
@@ -171,7 +179,20 @@ impl<'a> Operations<'a> {
                 since = between.end;
             }
         }
-        failed.get(failed.partition_point(|it| it.invoked < since)).copied()
+        let series = &failed[failed.partition_point(|it| it.invoked < since)..];
+        series.iter().find(|failure| !self.may_be_redirect(failure, at)).copied()
+    }
+
+    /// Whether a failure may be that of a follower: its node served no such operation around that
+    /// time, and another node did before the outage.
+    fn may_be_redirect(&self, failure: &Failure<'a>, outage: u64) -> bool {
+        let Failure { invoked, ended, operation } = *failure;
+        let kind = operation.kind();
+        let around = invoked.saturating_sub(MOMENT)..ended.saturating_add(MOMENT);
+        let own = self.served_by_node.get(&(kind, operation.node()));
+        let of_all = &self.groups[&Group { kind, key: None }].served;
+        has_any(of_all, ended..outage.saturating_add(1))
+            && !own.is_some_and(|own| has_any(own, around))
     }
 
     /// Returns the times in which the system did not serve the kinds of some groups: `outage`, and
@@ -216,4 +237,11 @@ impl Outcomes<'_> {
 fn invoked_during<'a, 'b>(failures: &'b [Failure<'a>], time: &Range<u64>) -> &'b [Failure<'a>] {
     let later = &failures[failures.partition_point(|it| it.invoked < time.start)..];
     &later[..later.partition_point(|it| it.invoked < time.end)]
+}
+
+/// Whether any of some times, which are in order, lies in a range.
+fn has_any(times: &[u64], range: Range<u64>) -> bool {
+    times
+        .get(times.partition_point(|time| *time < range.start))
+        .is_some_and(|time| *time < range.end)
 }

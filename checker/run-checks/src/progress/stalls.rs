@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker_base::history::History;
-use checker_timeline::conditions::{HealthyStretch, Period};
+use checker_timeline::conditions::{Conditions, HealthyStretch, Period};
 use checker_timeline::host::{Exemption, Host};
 use checker_timeline::leaders::Leaders;
 use checker_timeline::outages::{Gap, Selection, Timeline, Wait};
@@ -47,6 +47,8 @@ struct Roles<'a> {
     leaders: BTreeSet<&'a str>,
     /// Those that may lead. With roles, the nodes through which clients reach the voters.
     candidates: BTreeSet<&'a str>,
+    /// Those that may lead, and whose links to clients a fault touches.
+    out_of_reach: BTreeSet<&'a str>,
 }
 
 impl<'a> Stalls<'a> {
@@ -174,8 +176,14 @@ impl<'a> Stalls<'a> {
         let mut leaders = self.shards.at(time);
         leaders.extend(self.leaders.at(time).map(String::as_str));
         let begun = self.periods.partition_point(|period| period.from <= time);
-        let nodes = self.periods[..begun].last().map(|period| period.conditions.entry_points());
-        Roles { leaders, candidates: nodes.into_iter().flatten().map(String::as_str).collect() }
+        let conditions = self.periods[..begun].last().map(|period| &period.conditions);
+        let candidates = conditions.into_iter().flat_map(Conditions::entry_points);
+        let out_of_reach = conditions.into_iter().flat_map(Conditions::leaders_out_of_reach);
+        Roles {
+            leaders,
+            candidates: candidates.map(String::as_str).collect(),
+            out_of_reach: out_of_reach.map(String::as_str).collect(),
+        }
     }
 }
 
@@ -187,10 +195,13 @@ impl Roles<'_> {
             || tried.has_all(&self.candidates, time)
     }
 
-    /// Without a healthy leader to ask, any candidate may have been the right node.
+    /// Whether nothing shows that clients asked the wrong nodes. They did if they left out a leader
+    /// that may serve, and a fault between them and that leader is no failure of the system.
     fn may_be_tried(&self, tried: &Tried<'_>, time: u64) -> bool {
-        let has_candidate = self.candidates.iter().any(|node| tried.has(Some(node), time));
-        self.are_tried(tried, time) || has_candidate && self.leaders.is_disjoint(&self.candidates)
+        let has_no_leader = self.leaders.is_disjoint(&self.candidates);
+        let may_lead = if self.leaders.is_empty() { &self.candidates } else { &self.leaders };
+        let is_out_of_reach = !may_lead.is_disjoint(&self.out_of_reach);
+        !is_out_of_reach && (has_no_leader || self.are_tried(tried, time))
     }
 }
 

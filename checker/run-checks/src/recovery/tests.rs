@@ -7,7 +7,7 @@ use super::*;
 
 /// Checked on a host that was never slow.
 fn check(history: &History, within: Duration) -> CheckReport {
-    super::check(history, within, &Host::of(history, None))
+    super::check(history, within, &Demands::default(), &Host::of(history, None))
 }
 
 /// A history with a read that begins at the heal and ends so much later. The phase `end` may be
@@ -235,7 +235,7 @@ fn slow_host_makes_a_late_recovery_unknown() {
             .push((4_000_000_000, "nemesis info phase {\"phase\":\"end\",\"interrupted\":false}"));
         let history = recorded(&events);
         let within = Duration::from_millis(within);
-        super::check(&history, within, &Host::of(&history, Some(75_000_000)))
+        super::check(&history, within, &Demands::default(), &Host::of(&history, Some(75_000_000)))
     };
     for success in ["0 ok read 1", "0 info read null"] {
         let exempt = checked(success, 80, 2_100);
@@ -288,4 +288,56 @@ fn key_that_cannot_be_read_after_the_limit_is_a_violation() {
     assert_eq!(report(&[&destroyed[..], &[(9, "b", "ok")]].concat()).verdict, Verdict::Valid);
     // Another client may read its keys later.
     assert_eq!(report(&[&destroyed[..], &[(9, "a", "ok")]].concat()).verdict, Verdict::Invalid);
+}
+
+const SECOND: u64 = 1_000_000_000;
+
+/// A run in which a write succeeds before the heal, and a second one ends as given.
+fn healed(second_write: &str, final_requests: &str, end: u64) -> History {
+    recorded(&[
+        (0, r#"nemesis info phase {"phase":"drive"}"#),
+        (1, "0 invoke write 1"),
+        (2, "0 ok write 1"),
+        (3, r#"nemesis info phase {"phase":"heal"}"#),
+        (4, "0 invoke write 2"),
+        (5, second_write),
+        (end, r#"nemesis info phase {"phase":"final-reads"}"#),
+        (end, &format!("nemesis info final-requests {final_requests}")),
+        (end, r#"nemesis info phase {"phase":"end"}"#),
+    ])
+}
+
+fn check_without_limit(history: &History) -> Option<CheckReport> {
+    without_limit(history, &Demands::default(), &Host::of(history, None))
+}
+
+#[test]
+fn kind_that_is_only_refused_after_the_heal_is_unknown_without_a_limit() {
+    let history = healed("0 fail write 2 read-only", r#"{"served":0}"#, 11 * SECOND);
+    let report = check_without_limit(&history).unwrap();
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.ends_with("`recovers_within` (the last error: read-only)"), "{report:?}");
+    let history = healed("0 ok write 2", r#"{"served":2}"#, 11 * SECOND);
+    assert!(check_without_limit(&history).is_none());
+}
+
+#[test]
+fn final_request_that_is_never_served_fails_only_a_stated_limit() {
+    let places = [
+        (r#""place":"anywhere""#, "the system never served a write again"),
+        (r#""place":"key","key":"k7""#, "never served a write of k7 again"),
+        (r#""place":"node","node":"n2","incarnation":1"#, "n2 never served a write again"),
+    ];
+    for (place, text) in places {
+        let times = format!(r#""from":{SECOND},"to":{}"#, 12 * SECOND);
+        let request = format!(r#"{{"kind":"write",{place},{times},"attempts":9,"error":"no"}}"#);
+        let line = format!(r#"{{"served":3,"unserved":[{request}]}}"#);
+        let history = healed("0 ok write 2", &line, 12 * SECOND);
+
+        let stated = check(&history, Duration::from_secs(5));
+        assert_eq!(stated.verdict, Verdict::Invalid, "{stated:?}");
+        assert!(stated.detail.contains(text), "{stated:?}");
+        assert_eq!(check(&history, Duration::from_secs(20)).verdict, Verdict::Unknown);
+        assert_eq!(check_without_limit(&history).unwrap().verdict, Verdict::Unknown);
+    }
 }

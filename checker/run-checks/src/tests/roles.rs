@@ -5,6 +5,7 @@ use std::time::Duration;
 use checker_base::history::History;
 use checker_base::verdict::Verdict;
 use checker_timeline::conditions::Premise;
+use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
 use serde_json::{Value, json};
 
@@ -64,7 +65,8 @@ fn system_must_serve_exactly_while_clients_have_a_path_to_a_majority() {
         let progress = progress::check(&history, limit, &Default::default(), &host)
             .map(|report| report.verdict);
         assert_eq!(progress.ok(), must_serve.then_some(Verdict::Invalid), "{touched}");
-        let recovery = recovery::check(&history, Duration::from_secs(5), &host).verdict;
+        let recovery =
+            recovery::check(&history, Duration::from_secs(5), &Demands::default(), &host).verdict;
         let wanted = if must_serve { Verdict::Invalid } else { Verdict::Unknown };
         assert_eq!(recovery, wanted, "{touched}");
     }

@@ -3,15 +3,30 @@
 use checker_base::history::{History, Outcome, View};
 use checker_base::text::seconds;
 use checker_timeline::faults::faults;
+use checker_timeline::host::Host;
 use checker_timeline::pauses::{paused, rests};
 
 use super::super::evidence::ZERO_AS_MISSING;
 use super::Run;
+use crate::unknown_outcomes;
 
 /// A run tests too little if its clients reach neither this fraction of the requested rate, nor so
 /// many operations per second. Waiting during faults and a busy host explain a smaller deficit.
 const RATE_FRACTION_MIN: f64 = 0.1;
 const RATE_ENOUGH: f64 = 10.0;
+
+pub(super) fn timeouts_before_faults(run: &Run<'_>, host: &Host) -> Vec<String> {
+    let message = unknown_outcomes::timeouts_before_faults(run.history);
+    Vec::from_iter(message.filter(|_| !host.has_slowed("drive")))
+}
+
+/// Timeouts are unknown outcomes too, but need other advice.
+pub(super) fn unknown_outcomes(run: &Run<'_>, host: &Host) -> Vec<String> {
+    if host.has_slowed("drive") || unknown_outcomes::timeouts_before_faults(run.history).is_some() {
+        return Vec::new();
+    }
+    Vec::from_iter(unknown_outcomes::of_most_operations(run.history, run.incidents))
+}
 
 /// Warns if no write was acknowledged before the last fault, so that there was no data to lose.
 pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {

@@ -18,7 +18,7 @@ use crate::incidents::Incident;
 /// of clients that are at work. In nanoseconds.
 const JUST_BEFORE: u64 = 1_000_000_000;
 
-/// Warns if a fault hit the leader and no other node took over, so that no failover was tested.
+/// Says if a fault hit the leader and no other node took over, so that no failover was tested.
 pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
     // A test that has seen its failover may end before the next probe of the leader.
     if is_single_test(run.history) {
@@ -31,13 +31,18 @@ pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
     vec![format!("the leader {leader} was down or isolated, but no other node ever took over")]
 }
 
-/// Returns what faults have reported about themselves, each text once.
+/// Returns the warnings that faults have given about themselves, each text once.
 pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
-    let mut texts = BTreeSet::new();
-    for line in run.history.nemesis() {
-        texts.extend(FaultLine::of(line).warnings());
-    }
-    texts.into_iter().map(escaped).collect()
+    distinct(run.history.nemesis().iter().flat_map(|line| FaultLine::of(line).warnings()))
+}
+
+/// The same for their notes.
+pub(super) fn notes_of_faults(run: &Run<'_>) -> Vec<String> {
+    distinct(run.history.nemesis().iter().flat_map(|line| FaultLine::of(line).notes()))
+}
+
+fn distinct<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<String> {
+    BTreeSet::from_iter(texts).into_iter().map(escaped).collect()
 }
 
 /// Names the first incident during which no client sent anything.

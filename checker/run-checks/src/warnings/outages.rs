@@ -1,45 +1,67 @@
 //! Warnings about times in which the system did not serve as it should, and no check fails.
 
+use checker_base::nemesis::{FaultLine, Note};
 use checker_base::quantiles::duration;
-use checker_base::text::seconds;
-use checker_timeline::conditions::{HealthyStretch, Premise};
+use checker_base::text::{printable, seconds};
+use checker_timeline::baseline::DEFAULT_LIMIT;
+use checker_timeline::conditions::SlowLeader;
 use checker_timeline::demands::ProgressOf;
 use checker_timeline::host::Host;
 use checker_timeline::outages::Selection;
 use checker_timeline::pauses::writes_held;
 
 use super::Run;
+use crate::progress::healthy_until;
 use crate::progress::stalls::{Stall, Stalls};
-use crate::progress::{goal, healthy_until, none_of};
-
-/// How long a healthy majority may accept no write, in nanoseconds, unless the workload allows
-/// more. It is the reference node's default for `progress`.
-const OUTAGE_MAX: u64 = 5_000_000_000;
 
 pub(super) fn degraded(run: &Run<'_>, host: &Host) -> Vec<String> {
     Vec::from_iter(run.degradation.warning(host))
 }
 
-/// Warns of a long write outage in a run that sets no limit on those.
-pub(super) fn without_limit(run: &Run<'_>, host: &Host) -> Vec<String> {
-    if run.demands.progress != ProgressOf::Operations && run.limits.progress.is_some() {
+/// Warns if a healthy majority served no write, or nothing at all, for longer than its limit.
+/// Unlike `progress`, this needs no proof: the leader may have been slowed down, or clients may not
+/// have tried every node.
+pub(super) fn write_outage(run: &Run<'_>, host: &Host) -> Vec<String> {
+    if run.demands.progress == ProgressOf::Off || run.limits.is_reported {
         return Vec::new();
     }
-    let mut message = write_outage(run, host);
-    // Clients that hang in reads attempt no write.
-    if run.history.views().any(|it| run.demands.is_write(&it)) && run.limits.progress.is_none() {
-        message = message.or_else(|| stall(run, host, Selection::All, tolerated(run)));
-    }
+    let stated = run.limits.progress.map(|limit| limit.within_ns);
+    let otherwise = run.limits.tolerated.unwrap_or_default().max(DEFAULT_LIMIT);
+    let of_writes = stated.filter(|_| run.demands.progress == ProgressOf::Writes);
+    let writes = Selection::Writes(run.demands);
+    let message = stall(run, host, writes, of_writes.unwrap_or(otherwise))
+        // Clients that hang in reads attempt no write.
+        .or_else(|| stall(run, host, Selection::All, stated.unwrap_or(otherwise)));
     Vec::from_iter(message)
 }
 
-/// Warns of an outage over the limit of `progress`, in which clients tried too little to prove it.
-pub(super) fn that_progress_missed(run: &Run<'_>, host: &Host) -> Vec<String> {
-    let Some(limit) = run.limits.progress else { return Vec::new() };
-    let is_of_writes = run.demands.progress == ProgressOf::Writes;
-    let message = if is_of_writes { write_outage(run, host) } else { None };
-    let message = message.or_else(|| stall(run, host, goal(run.demands), limit.within_ns));
-    Vec::from_iter(message.or_else(|| stall(run, host, Selection::All, limit.within_ns)))
+/// Warns of the first step that waited in vain for writes or for a node.
+pub(super) fn expired_step(run: &Run<'_>, host: &Host) -> Vec<String> {
+    let mut waits = Note::Waited.lines(run.history).map(|line| (line.time, FaultLine::of(line)));
+    Vec::from_iter(waits.find_map(|(ended, wait)| {
+        let is_for_system = ["served", "ready"].iter().any(|key| !wait.event()[key].is_null());
+        let began = ended.saturating_sub(wait.waited_ns()?);
+        let counts = is_for_system && wait.cut_short().is_none();
+        let missed =
+            wait.missed().filter(|_| counts && host.mostly_slow(began, ended).is_none())?;
+        Some(format!("from {}, rule {} {}", seconds(began), wait.rule()?, printable(missed)))
+    }))
+}
+
+/// Warns if a rule never began, because the system had not recovered from the one before.
+pub(super) fn expired_recovery(run: &Run<'_>, host: &Host) -> Vec<String> {
+    Vec::from_iter(Note::NoRecovery.lines(run.history).find_map(|line| {
+        let wait = FaultLine::of(line);
+        let waited = wait.waited_ns()?;
+        let is_host_fast = host.mostly_slow(line.time.saturating_sub(waited), line.time).is_none();
+        let why = wait.missed().or_else(|| wait.what()).filter(|_| is_host_fast)?;
+        Some(format!(
+            "{}, so rule {} gave up after {}",
+            printable(why),
+            wait.rule()?,
+            duration(waited)
+        ))
+    }))
 }
 
 /// Warns if the harness held back writes for longer than their limit. No client could see then
@@ -65,48 +87,26 @@ pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
     ))
 }
 
-/// Describes the longest time without a write in which a majority was healthy for too long.
-fn write_outage(run: &Run<'_>, host: &Host) -> Option<String> {
-    let limit = tolerated(run);
-    let selection = Selection::Writes(run.demands);
-    let stretches = stretches(run, selection, limit, Premise::Majority)?;
-    let stalls = Stalls::new(run.history, &run.timeline, selection, &run.periods);
-    let mut all = stalls.longer_than(limit, &stretches);
-    all.retain(|it| stalls.exemption(host, it, it.gap.length(), limit).is_none());
-    let longest = all.iter().max_by_key(|it| (it.whole.length(), it.gap.length()))?;
-    Some(describe("no write was accepted", longest))
-}
-
-/// Describes the longest stall in which clients tried healthy nodes for longer than a limit.
+/// Describes the longest time in which a healthy majority may have left these operations unserved
+/// for longer than a limit.
 fn stall(run: &Run<'_>, host: &Host, selection: Selection<'_>, limit: u64) -> Option<String> {
-    let premise = run.limits.progress.map(|it| it.premise).unwrap_or_default();
-    let stretches = stretches(run, selection, limit, premise)?;
-    let stalls = Stalls::new(run.history, &run.timeline, selection, &run.periods);
-    let longest = stalls.longer_than(limit, &stretches).into_iter().find(|stall| {
-        let tried = stalls.suspected_time(stall);
-        tried > limit && stalls.exemption(host, stall, tried, limit).is_none()
-    })?;
-    Some(describe(&format!("{} succeeded", none_of(selection)), &longest))
-}
-
-fn tolerated(run: &Run<'_>) -> u64 {
-    run.limits.tolerated.unwrap_or_default().max(OUTAGE_MAX)
-}
-
-/// Returns the healthy times, unless no gap needs a warning. They are expensive to find.
-fn stretches(
-    run: &Run<'_>,
-    selection: Selection<'_>,
-    limit: u64,
-    premise: Premise,
-) -> Option<Vec<HealthyStretch>> {
-    let is_accepted = run.demands.progress == ProgressOf::Off || run.limits.is_reported;
-    if is_accepted || run.timeline.gaps(selection, limit).long.is_empty() {
-        return None;
+    if run.timeline.gaps(selection, limit).long.is_empty() {
+        return None; // The healthy times are expensive to find.
     }
     // The final reads have a check of their own, and include no writes.
     let end = run.history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
-    Some(healthy_until(&run.periods, premise, end))
+    let premise = run.limits.progress.map(|it| it.premise).unwrap_or_default();
+    let stretches = healthy_until(&run.periods, premise, SlowLeader::Ignored, end);
+    let stalls = Stalls::new(run.history, &run.timeline, selection, &run.periods);
+    let longest = stalls.longer_than(limit, &stretches).into_iter().find(|stall| {
+        let suspected = stalls.suspected_time(stall);
+        suspected > limit && stalls.exemption(host, stall, suspected, limit).is_none()
+    })?;
+    let is_of_writes = matches!(selection, Selection::Writes(_));
+    Some(describe(
+        if is_of_writes { "no write was accepted" } else { "nothing succeeded" },
+        &longest,
+    ))
 }
 
 fn describe(what: &str, stall: &Stall<'_>) -> String {

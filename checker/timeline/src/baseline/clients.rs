@@ -147,6 +147,7 @@ impl Clients {
         let counting = self.counting.as_mut()?;
         let from = std::mem::replace(&mut counting.from, to);
         let mut counted = std::mem::take(&mut counting.tallies);
+        let calm_from = counting.calm_from;
         for Open { target, began } in self.open.values() {
             let tally = counted.entry(target.clone()).or_default();
             tally.waited = tally.waited.saturating_add(to.saturating_sub(from.max(*began)));
@@ -180,21 +181,30 @@ impl Clients {
             }
         }
         tallies.append(&mut BTreeMap::from_iter(of_keys));
-        Some(Window { from, to, tallies })
+        let open =
+            self.open.values().filter(|it| it.began >= calm_from && self.is_owed(&it.target));
+        let longest_open = open.map(|open| to.saturating_sub(open.began)).max().unwrap_or(0);
+        Some(Window { from, to, tallies, longest_open })
     }
 
-    /// A follower's redirect is no error. Servers word that as they like, so the errors of
-    /// followers count only if they served most operations of that kind before the faults.
-    fn without_redirects(&self, target: &Target, tally: Tally) -> Option<Tally> {
-        let followers_serve =
-            || self.followers.get(&target.kind).is_some_and(|it| 2 * it.served > it.ended());
+    /// Whether a node should serve a request. A follower should if followers served most operations
+    /// of that kind before the faults.
+    fn is_owed(&self, target: &Target) -> bool {
         match target.role {
-            Role::Server => Some(tally),
-            Role::Follower if followers_serve() => Some(tally),
-            Role::Follower if tally.served > 0 => {
-                Some(Tally { aborted: 0, errors: 0, timeouts: 0, ..tally })
+            Role::Server => true,
+            Role::Follower => {
+                self.followers.get(&target.kind).is_some_and(|it| 2 * it.served > it.ended())
             }
-            Role::Follower | Role::Outside => None,
+            Role::Outside => false,
         }
+    }
+
+    /// A follower's redirect is no error, however its server words that.
+    fn without_redirects(&self, target: &Target, tally: Tally) -> Option<Tally> {
+        if self.is_owed(target) {
+            return Some(tally);
+        }
+        let has_served = target.role == Role::Follower && tally.served > 0;
+        has_served.then_some(Tally { aborted: 0, errors: 0, timeouts: 0, ..tally })
     }
 }

@@ -100,7 +100,7 @@ impl Comparison {
         // The clients may never use a key again.
         self.series.retain(|_, series| window.to - series.to < MEMORY);
         self.calm.has_suspect =
-            self.has_suspect(window.to, baseline) || baseline.has_silent_node(&window);
+            self.has_suspect(window.to, baseline) || baseline.has_overdue_request(&window);
 
         if below_from.is_some() {
             self.candidates = Windows::default();

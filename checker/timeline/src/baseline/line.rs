@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::suite::read;
 
 /// The value of the line. It is about the rate of all operations, in successes per second. The
-/// baseline is that of the last incident, or with `recovers_to` that of the whole run.
+/// baseline is that of the last incident, or that of the whole run: with `recovers_to`, or if the
+/// rate stayed below it.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum Throughput {

@@ -1,4 +1,4 @@
-//! When operations are worse than those of the baseline. `docs/recovery.md` has the measurements
+//! When operations are worse than those of the baseline. `docs/verdicts.md` has the measurements
 //! behind these margins.
 
 use std::collections::BTreeSet;
@@ -166,19 +166,26 @@ impl Baseline {
         }
     }
 
-    /// Whether one node has kept its clients waiting in a window in which others served. It takes
-    /// more windows to tell that from a burst.
-    pub(super) fn has_silent_node(&self, window: &Window) -> bool {
-        let mut nodes =
-            window.tallies.keys().filter(|it| matches!(it, Group::Node { kind: None, .. }));
-        window.tally(&Group::All).served > 0
-            && nodes.any(|node| self.has_low_rate(node, |group| window.tally(group)))
+    /// Whether a request has been open for longer than any took before. Its key or its node may
+    /// hang, which only its timeout will show.
+    pub(super) fn has_overdue_request(&self, window: &Window) -> bool {
+        if window.longest_open <= LATENCY_HARMLESS {
+            return false;
+        }
+        let all = self.recent.tally(&Group::All);
+        window.longest_open > allowed_latency(&all).max(all.slowest)
     }
 
-    /// Whether a group had enough operations, and no error.
+    /// Whether a group had no error, among enough operations. A key may be rare, so all operations
+    /// of its kind count for it.
     pub(super) fn is_flawless(&self, group: &Group) -> bool {
         let before = self.before.tally(group);
-        before.errors == 0 && before.served >= SUCCESSES_MIN
+        match group {
+            Group::Key { kind, .. } if before.served < SUCCESSES_MIN => {
+                before.served > 0 && self.is_flawless(&Group::Kind(kind.clone()))
+            }
+            _ => before.errors == 0 && before.served >= SUCCESSES_MIN,
+        }
     }
 
     /// Nodes change their roles, so each is compared with the one that did worst before.

@@ -12,7 +12,7 @@
 //! 6. `tracker` drives these, and moves the baseline on while the system is well.
 //!
 //! The harness feeds a [`Tracker`] while it records. The checker feeds one from the history, with
-//! [`calms`]. With `recovers_to`, a second tracker has the whole run as its [`Scope`].
+//! [`calms`]. A second tracker has the whole run as its [`Scope`].
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -49,6 +49,8 @@ pub(super) struct Window {
     pub(super) from: u64,
     pub(super) to: u64,
     pub(super) tallies: BTreeMap<Group, Tally>,
+    /// At its end, the age of the oldest request of this calm time that a node should serve.
+    pub(super) longest_open: u64,
 }
 
 /// The latest windows of some kind, as many as fit into [`MEMORY`]. There may be gaps between them.

@@ -16,6 +16,8 @@ use crate::demands::Demands;
 
 /// The fraction of the rate that is enough after an incident.
 const FRACTION: f64 = 0.5;
+/// The same for the end of a run. It is less, because a system may slow down as its data grows.
+const FRACTION_OF_RUN: f64 = 0.25;
 
 /// What is compared with what.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,7 +25,7 @@ pub enum Scope {
     /// For `degraded`: everything after each incident, with the time before that incident.
     #[default]
     Incident,
-    /// For `recovers_to`: the rate after the final heal, with that before the first fault.
+    /// The rate after the final heal, with that before the first fault.
     Run,
 }
 
@@ -50,11 +52,10 @@ pub struct Tracker {
 impl Scope {
     /// Returns the fraction of the baseline's rate that is enough.
     pub fn fraction(self, demands: &Demands) -> f64 {
-        let wanted = demands.recovers_to.unwrap_or(FRACTION);
         match self {
             // A rate that the workload accepts gets no warning.
-            Self::Incident => wanted.min(FRACTION),
-            Self::Run => wanted,
+            Self::Incident => demands.recovers_to.unwrap_or(FRACTION).min(FRACTION),
+            Self::Run => demands.recovers_to.unwrap_or(FRACTION_OF_RUN),
         }
     }
 }

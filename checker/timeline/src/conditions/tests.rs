@@ -84,7 +84,8 @@ fn stretch_outlasts_the_lines_between_the_end_of_a_fault_and_its_conditions() {
         [at(0, &[], &[]), at(second, &["n1"], &["n1"])].into_iter().chain(ending).collect()
     };
     let lengths = |periods: Vec<Period>| -> Vec<_> {
-        let stretches = healthy_stretches(&periods, Premise::Majority, 9 * second);
+        let stretches =
+            healthy_stretches(&periods, Premise::Majority, SlowLeader::Excuses, 9 * second);
         stretches.iter().map(|stretch| stretch.to - stretch.from).collect()
     };
     assert_eq!(lengths(storm(100_000)), [9 * second]);
@@ -100,7 +101,7 @@ fn a_stretch_lasts_while_one_majority_is_healthy() {
         Period { from, conditions }
     };
     let periods = [at(0, &[]), at(10, &["n1"]), at(20, &["n2"]), at(30, &["n3"]), at(40, &[])];
-    let stretches = healthy_stretches(&periods, Premise::Majority, 50);
+    let stretches = healthy_stretches(&periods, Premise::Majority, SlowLeader::Excuses, 50);
     let found: Vec<_> = stretches
         .iter()
         .map(|stretch| (stretch.from, stretch.to, stretch.voters.join(" ")))
@@ -159,7 +160,7 @@ proptest::proptest! {
         let periods: Vec<_> = generated.into_iter().map(period).collect();
         for premise in [Premise::Majority, Premise::OneVoter] {
             let end = u64::MAX / 2;
-            let found = healthy_stretches(&periods, premise, end);
+            let found = healthy_stretches(&periods, premise, SlowLeader::Excuses, end);
             let found: Vec<_> = found.iter().map(|stretch| (stretch.from, stretch.to)).collect();
             proptest::prop_assert_eq!(found, found_one_by_one(&periods, premise, end));
         }

@@ -12,9 +12,6 @@ const LONGEST_WAIT_MAX: f64 = 0.5;
 const SLOWDOWN_MAX: f64 = 10.0;
 /// Nodes that wait for a smaller fraction of an interval are idle, whatever that ratio is.
 const IDLE_WAIT_MAX: f64 = 0.05;
-/// The least fraction of its interval that a stall costs. It can depose a leader, and the election
-/// takes much longer than the stall.
-const STALL_COST: f64 = 0.9;
 /// Nodes that get less of one CPU are starved or idle, and are not the load themselves.
 const BUSY_MIN: f64 = 0.5;
 
@@ -134,7 +131,7 @@ impl Noise {
         let is_own_load = self.cpus.nodes.ran > self.others().max(BUSY_MIN);
         let late = if is_own_load { 0 } else { self.scheduling.max_ns };
         match late.max(self.fsync.p99_ns) {
-            stall if stall > bound => (stall as f64 / self.length()).clamp(STALL_COST, 1.0),
+            stall if stall > bound => (stall as f64 / self.length()).min(1.0),
             _ => 0.0,
         }
     }

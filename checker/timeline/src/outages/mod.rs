@@ -14,7 +14,7 @@ mod service;
 mod slow_host;
 mod steps;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker_base::history::{Access, History, NEVER, Outcome, View};
@@ -24,6 +24,7 @@ pub use self::gaps::{Gap, Gaps};
 pub use self::service::{Requests, Service};
 use self::steps::Change;
 use crate::between::begun_before;
+use crate::conditions::Period;
 use crate::demands::Demands;
 use crate::pauses::{paused, united, writes_held};
 use crate::responses::is_served;
@@ -41,6 +42,8 @@ pub struct Timeline<'a> {
     rests: Vec<Range<u64>>,
     /// The same for writes.
     without_writes: Vec<Range<u64>>,
+    /// The nodes whose successes are left out, from each time on.
+    minorities: Vec<(u64, BTreeSet<String>)>,
 }
 
 /// An operation, and the time for which its client waited.
@@ -71,13 +74,25 @@ impl<'a> Timeline<'a> {
         Self::counting(history, Success::Served)
     }
 
+    /// Leaves out the successes of nodes that are cut off from the majority. For example, an
+    /// isolated leader may go on serving reads while nobody takes over.
+    pub fn of_majority(history: &'a History, periods: &[Period]) -> Self {
+        let mut minorities = Vec::new();
+        for Period { from, conditions } in periods {
+            minorities.push((*from, conditions.minority().into_iter().map(String::from).collect()));
+        }
+        minorities.dedup_by(|(_, later), (_, earlier)| later == earlier);
+        Self { minorities, ..Self::of(history) }
+    }
+
     pub fn counting(history: &'a History, success: Success) -> Self {
         let ends = history.ends();
         let latest_ends = running_maximum(&ends);
         let rests = rests::of(history, &ends);
         let without_writes = united(rests.iter().cloned().chain([writes_held(history)]));
         let is_of_run = history.phase("drive").is_some();
-        Self { history, is_of_run, success, ends, latest_ends, rests, without_writes }
+        let minorities = Vec::new();
+        Self { history, is_of_run, success, ends, latest_ends, rests, without_writes, minorities }
     }
 
     /// Returns the gaps of some operations. It lists only those that are `longer_than` a time.
@@ -231,7 +246,21 @@ impl<'a> Timeline<'a> {
             }
             Selection::Node(node) => operation.node() == Some(node),
         };
-        is_selected && !operation.failed_as_planned()
+        is_selected && !operation.failed_as_planned() && !self.is_served_by_minority(operation)
+    }
+
+    /// Whether a node that was cut off served an operation, from its invocation to its completion.
+    fn is_served_by_minority(&self, operation: &View<'_>) -> bool {
+        self.was_in_minority(operation, operation.invoked_time())
+            && self.is_success(operation)
+            && operation.completed_time().is_some_and(|end| self.was_in_minority(operation, end))
+    }
+
+    fn was_in_minority(&self, operation: &View<'_>, time: u64) -> bool {
+        let begun = &self.minorities[..self.minorities.partition_point(|(from, _)| *from <= time)];
+        begun.last().is_some_and(|(_, nodes)| {
+            !nodes.is_empty() && operation.last_node().is_some_and(|node| nodes.contains(node))
+        })
     }
 
     fn pauses(&self, selection: Selection<'_>) -> &[Range<u64>] {

@@ -11,8 +11,7 @@ use super::{Line, Recorder};
 #[derive(Debug)]
 pub struct Comparisons {
     pub of_incidents: Tracker,
-    /// Only a workload with `recovers_to` needs it.
-    pub of_run: Option<Tracker>,
+    pub of_run: Tracker,
 }
 
 impl Recorder {
@@ -34,7 +33,7 @@ impl Recorder {
 impl Default for Comparisons {
     fn default() -> Self {
         let tracker = |scope| Tracker::new(scope, &Demands::default());
-        Self { of_incidents: tracker(Scope::Incident), of_run: Some(tracker(Scope::Run)) }
+        Self { of_incidents: tracker(Scope::Incident), of_run: tracker(Scope::Run) }
     }
 }
 
@@ -44,12 +43,11 @@ impl Comparisons {
     }
 
     fn set_demands(&mut self, demands: &Demands) {
-        self.of_run.take_if(|_| demands.recovers_to.is_none());
         self.trackers().for_each(|tracker| tracker.set_demands(demands));
     }
 
     fn trackers(&mut self) -> impl Iterator<Item = &mut Tracker> {
-        [&mut self.of_incidents].into_iter().chain(&mut self.of_run)
+        [&mut self.of_incidents, &mut self.of_run].into_iter()
     }
 }
 

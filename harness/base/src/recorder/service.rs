@@ -32,6 +32,10 @@ impl Recorder {
         self.lock().service.has_served_since_heal(node)
     }
 
+    pub fn owed_kinds(&self, node: &str, leaders: Leaders) -> Vec<String> {
+        self.lock().service.owed_kinds(node, leaders)
+    }
+
     pub fn shortfall(&self, node: &str, leaders: Leaders, recently: Duration) -> Option<Shortfall> {
         self.lock().service.shortfall(node, leaders, recently, self.now().as_nanos() as u64)
     }

@@ -1,18 +1,16 @@
 //! What a process has printed before it ended, and when.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checker::nemesis::ProcessEnd;
+use checker::nemesis::{EndCause, ProcessEnd};
 use checker::report::message::masked;
 
 /// How long the shutdown after a failure may take, with its hooks and dumps.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(10);
-/// How soon a process must end after an exception that it may have handled. Servers log those all
-/// the time while their peers are gone.
+/// How soon a process must end after an ordinary exception, for that to name its end. Servers log
+/// those all the time while their peers are gone.
 pub(super) const LAST_MOMENT: Duration = Duration::from_secs(2);
-/// Lines without a longer pause between them were written together.
-pub(super) const PAUSE_MAX: Duration = Duration::from_millis(50);
 /// So many of the last lines show what a process prints as a matter of routine.
 const RECENT_LINES: usize = 2_000;
 
@@ -24,8 +22,6 @@ pub(super) struct FinalLog<'a> {
     pub(super) shutdown: &'a str,
     /// What was printed within [`LAST_MOMENT`] before the end.
     pub(super) last_moment: &'a str,
-    /// The lines of that.
-    pub(super) last_lines: Vec<Printed>,
     pub(super) outputs: Outputs,
     /// How often each of the recent lines was printed, if its data is masked.
     counts: BTreeMap<String, usize>,
@@ -36,6 +32,8 @@ pub(super) struct FinalLog<'a> {
 pub struct Outputs {
     pub errors: Vec<Printed>,
     pub output: Vec<Printed>,
+    /// The worst [`super::Failure`] in all their lines, unless the system file allows it.
+    pub failure: Option<EndCause>,
 }
 
 /// A line, and how long before the end of the process it was printed.
@@ -53,10 +51,8 @@ impl<'a> FinalLog<'a> {
         age: &dyn Fn(usize) -> Duration,
     ) -> Self {
         let before_shutdown = (1..=whole.lines().count()).take_while(|it| age(*it) > SHUTDOWN_MAX);
-        let numbered = whole.lines().zip(1..).skip_while(|(_, number)| age(*number) > LAST_MOMENT);
-        let last_lines = Vec::from_iter(
-            numbered.map(|(line, number)| Printed { text: line.into(), age: age(number) }),
-        );
+        let before_last_moment =
+            (1..=whole.lines().count()).take_while(|it| age(*it) > LAST_MOMENT);
         let mut counts = BTreeMap::new();
         for line in whole.lines().rev().take(RECENT_LINES) {
             *counts.entry(masked(line.trim_end())).or_default() += 1;
@@ -65,8 +61,7 @@ impl<'a> FinalLog<'a> {
             end,
             whole,
             shutdown: after_lines(whole, before_shutdown.count()),
-            last_moment: after_lines(whole, whole.lines().count() - last_lines.len()),
-            last_lines,
+            last_moment: after_lines(whole, before_last_moment.count()),
             outputs,
             counts,
         }
@@ -85,16 +80,8 @@ impl<'a> FinalLog<'a> {
     }
 
     /// Returns how many of the recent lines are this one, if their data is masked.
-    pub(super) fn count(&self, line: &str) -> usize {
+    fn count(&self, line: &str) -> usize {
         self.counts.get(&masked(line.trim_end())).copied().unwrap_or_default()
-    }
-
-    /// Whether any of so many last lines is unlike the recent ones before them.
-    pub(super) fn has_news_in_last(&self, count: usize) -> bool {
-        let earlier = self.whole.lines().rev().skip(count).take(RECENT_LINES);
-        let earlier = BTreeSet::from_iter(earlier.map(|line| masked(line.trim_end())));
-        let mut last = self.whole.lines().rev().take(count);
-        last.any(|line| has_words(line) && !earlier.contains(&masked(line.trim_end())))
     }
 }
 

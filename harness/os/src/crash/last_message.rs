@@ -4,13 +4,17 @@
 //! their standard output until they exit. A panic hook ends with the same advice for every panic,
 //! so the lines of standard error that were written together with its last one count too.
 
-use checker::report::message::{masked, without_colours};
+use std::time::Duration;
+
+use checker::report::message::masked;
 use checker::report::{BETWEEN_LINES, BETWEEN_OUTPUTS};
 
-use super::final_log::{FinalLog, LAST_MOMENT, PAUSE_MAX, Printed, has_words};
+use super::final_log::{FinalLog, LAST_MOMENT, Printed, has_words};
 use super::formats::{node_frames, rust_frames};
 use super::signature::{Frames, for_known_line, pattern, rust_position};
 
+/// Lines without a longer pause between them were written together.
+const PAUSE_MAX: Duration = Duration::from_millis(50);
 /// The most lines before the last one that a signature has.
 const EARLIER_LINES_MAX: usize = 6;
 /// The most of them that are indented, unless its frames can be read.
@@ -64,8 +68,7 @@ fn earlier_lines(log: &FinalLog<'_>, message: &[&Printed]) -> Vec<String> {
 
 /// Returns the top frames of a program in Rust or Node.js, as a hook or handler prints them.
 fn own_frames(text: &str) -> Option<String> {
-    let text = without_colours(text);
-    let mut traces = node_frames(&text).into_iter().chain([rust_frames(&text)]);
+    let mut traces = node_frames(text).into_iter().chain([rust_frames(text)]);
     Some(for_known_line(&traces.find(Frames::names_a_function)?.signature("")))
 }
 

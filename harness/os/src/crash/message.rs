@@ -97,6 +97,11 @@ impl CrashMessage {
         Some(Self { signature, text: text.into(), awaits })
     }
 
+    /// Returns a message that no runtime is known to continue.
+    pub fn single_line(text: &str) -> Self {
+        Self { signature: first_words(text), text: text.into(), awaits: None }
+    }
+
     /// Reads the next line, and returns whether it belongs to the message.
     pub fn extend(&mut self, line: &str) -> bool {
         // `take` completes the message, unless an arm sets `awaits` again.

@@ -1,12 +1,13 @@
 //! Reads how a process ended: why, with which signature, and what to quote.
 //!
-//! `cause` gives the end one type, which all rules about exits ask. `formats` has the reports of
-//! each runtime, and `signature` removes what differs between runs. `detail`, `handler` and
+//! `cause` gives the end one type, which all rules about exits ask. `failure` recognises the lines
+//! that show a bug, also while a process lives. `formats` has the reports of each runtime, and `signature` removes what differs between runs. `detail`, `handler` and
 //! `last_message` tell apart what those do not. Signatures are parts of fingerprints, so none
 //! may change: known lines name them.
 
 mod cause;
 mod detail;
+mod failure;
 mod final_log;
 mod formats;
 mod handler;
@@ -22,6 +23,7 @@ use checker::nemesis::{EndCause, ProcessEnd};
 use checker::report::message::without_colours;
 use faultline_base::sanitize::shortened;
 
+pub use self::failure::{Failure, plain_text};
 use self::final_log::FinalLog;
 pub use self::final_log::{Outputs, Printed};
 use self::formats::{FORMATS, Report, Severity};
@@ -57,11 +59,14 @@ impl Crash {
     /// log was printed, by its number from 1.
     pub fn find(
         log: &str,
-        outputs: Outputs,
+        mut outputs: Outputs,
         end: &ProcessEnd,
         age: &dyn Fn(usize) -> Duration,
     ) -> Self {
-        let text = log.replace("\r\n", "\n");
+        let text = without_colours(&log.replace("\r\n", "\n"));
+        for line in outputs.errors.iter_mut().chain(&mut outputs.output) {
+            line.text = without_colours(&line.text);
+        }
         let log = FinalLog::new(&text, outputs, end, age);
         let report = find_report(&log);
         let cause = Some(cause::of(&log, report.as_ref()));
@@ -100,7 +105,7 @@ fn quote(text: &str, needed: usize) -> Vec<String> {
         if place >= needed && lines.len() >= SHORT_QUOTE_LINES {
             break;
         }
-        lines.push(shortened(&without_colours(line).replace('\t', "    "), CHARS_MAX));
+        lines.push(shortened(&line.replace('\t', "    "), CHARS_MAX));
     }
     if lines.len() > FIRST_LINES + LAST_LINES {
         lines.splice(FIRST_LINES..lines.len() - LAST_LINES, ["…".into()]);

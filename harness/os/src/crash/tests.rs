@@ -18,7 +18,8 @@ fn samples() -> BTreeMap<String, String> {
 fn find(log: &str, end: &ProcessEnd, age: &dyn Fn(usize) -> Duration) -> Crash {
     let lines = log.lines().zip(1..);
     let errors = lines.map(|(line, number)| Printed { text: line.into(), age: age(number) });
-    Crash::find(log, Outputs { errors: errors.collect(), output: Vec::new() }, end, age)
+    let failure = log.lines().filter_map(Failure::of).map(|failure| failure.cause).max();
+    Crash::find(log, Outputs { errors: errors.collect(), output: Vec::new(), failure }, end, age)
 }
 
 /// Returns the signature of a log that was printed so many seconds before the end.
@@ -101,7 +102,7 @@ fn assertion_is_fatal_only_if_the_process_ends_at_once() {
 #[test]
 fn words_of_a_crash_in_ordinary_lines_are_no_report() {
     let log = "plugins: html-sanitizer\nhandling SIGSEGV\nfatal error: cannot open the log\n\
-               panic: giving up\nError: no licence\njava.io.IOException: reset\nassertions: on\n";
+               do not panic\nError: no licence\njava.io.IOException: reset\nassertions: on\n";
     assert_eq!((crash(log).what, crash(log).cause), (None, Some(EndCause::Deliberate)));
 }
 
@@ -160,7 +161,7 @@ fn each_sample_has_its_cause_even_if_the_status_is_an_ordinary_exit() {
         go-map go-nil java-segv python-segv redis-segfault tsan ubsan";
     let exits = "erlang-boot erlang-process erlang-script erlang-server hook-eyre-append \
         hook-eyre-vote java-cause java-uncaught node-lower-case node-reject node-throw python-key \
-        python-raise glog-append glog-vote";
+        python-raise";
     for (name, log) in samples() {
         let expected = if memory_errors.split(' ').any(|it| it == name) {
             EndCause::MemoryError
@@ -198,25 +199,18 @@ fn handled_signal_is_a_memory_error_only_if_it_is_sigsegv_or_sigfpe() {
 }
 
 #[test]
-fn assertion_was_handled_if_the_process_prints_something_new_after_a_pause() {
-    let samples = samples();
-    let python = &samples["python-assert"];
-    let in_function = python.replacen("<module>", "serve", 1);
-    for logged in [&format!("ERROR:bad job\n{python}"), &in_function, &samples["hook-node-append"]]
-    {
-        let log = format!("GET /1\nGET /2\n{logged}");
-        let cause = |later| crash_after_pause(&log, later).cause.unwrap();
-        assert_eq!(cause("the database is gone\n"), EndCause::Deliberate, "{log}");
-        assert_eq!(cause("attempt 1\nattempt 2\n"), EndCause::Deliberate, "{log}");
-        assert_eq!([cause(""), cause("GET /3\n")], [EndCause::Panic; 2], "{log}");
-        assert_eq!(crash(&format!("{log}shutting down\n")).cause, Some(EndCause::Panic), "{log}");
+fn exit_after_a_failed_assertion_is_not_deliberate_whatever_follows() {
+    for name in ["python-assert", "hook-node-append", "java-assert", "node-assert"] {
+        let crash = crash_after_pause(&samples()[name], "the database is gone\n");
+        assert_eq!(crash.cause, Some(EndCause::Panic), "{name}");
     }
-    let of_thread = format!("Exception in thread Thread-1:\n{in_function}");
-    let of_handler = format!("uncaughtException\n{}", samples["hook-node-append"]);
-    let [java, node] = [&samples["java-assert"], &samples["node-assert"]];
-    for uncaught in [python, &of_thread, &of_handler, java, node] {
-        let log = format!("GET /1\nGET /2\n{uncaught}");
-        assert_eq!(crash_after_pause(&log, "cleaned up\n").cause, Some(EndCause::Panic), "{log}");
+}
+
+#[test]
+fn colours_change_no_signature() {
+    for (name, log) in samples() {
+        let coloured = log.replace(": ", "\x1b[0m: \x1b[1;35m").replace('\n', "\x1b[0m\n");
+        assert_eq!(signature(&coloured, &EXIT, 0), signature(&log, &EXIT, 0), "{name}");
     }
 }
 
@@ -264,7 +258,8 @@ fn last_line_of_each_output_counts_in_any_order_unless_it_is_routine() {
                     .map(|line| Printed { text: line.into(), age: Duration::ZERO })
                     .collect()
             };
-            let outputs = Outputs { errors: printed(errors), output: printed(output) };
+            let outputs =
+                Outputs { errors: printed(errors), output: printed(output), failure: None };
             Crash::find(&log.concat(), outputs, &EXIT, &|_| Duration::ZERO).detail
         });
         assert_eq!(first, second);

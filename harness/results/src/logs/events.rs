@@ -115,7 +115,7 @@ pub(super) fn of_violation(Entry { check, proof, .. }: &Entry<'_>) -> Vec<Line> 
         line(Origin::Violation, time, "client", it.node.as_deref(), &text)
     });
     let summary = format!("{check}: {}", proof.summary);
-    let time = proof.outage.as_ref().map(|outage| outage.began).or(proof.time);
+    let time = proof.moment();
     let violation = time.map(|time| line(Origin::Violation, time, "VIOLATION", None, &summary));
     operations.chain(violation).collect()
 }

@@ -17,13 +17,13 @@ use faultline_search::nights::Compared;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::junit::{self, rerun};
-use super::run_record::conclusion_word;
+use super::run_record::result_word;
 use super::terminal::painted_rows;
 use super::{code_word, html, nights};
 
 /// Returns a run in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
 pub fn record_line(record: &Record, screen: &Screen) -> String {
-    let word = conclusion_word(record.conclusion());
+    let word = result_word(record.outcome.into(), record.is_flaky());
     let title = record.plan.title();
     let mut text = format!("{word}  {title}, seed {}", record.plan.seed);
     let first = if record.is_flaky() { record.earlier.first().map(|it| &it.reason) } else { None };
@@ -200,18 +200,10 @@ fn test_case(record: &Record, known: &Known, summary: &Summary) -> TestCase {
         case.status.set_description(line(&record.reason.as_deref().unwrap_or_default()));
     }
 
-    let broad_lines = record.violations.iter().filter_map(|it| known.broad_line(it));
-    let warnings = record.warnings.iter().cloned().chain(broad_lines);
-    let warnings = Vec::from_iter(warnings.map(|it| format!("warning: {}", line(&it))));
+    let warnings =
+        Vec::from_iter(record.warnings.iter().map(|it| format!("warning: {}", line(it))));
     if !warnings.is_empty() {
         case.set_system_err(warnings.join("\n"));
-        if summary.runs.tolerated_warnings > 0 && record.outcome == RunOutcome::Valid {
-            case.status = TestCaseStatus::skipped();
-        }
-        if summary.denies_warnings && !matches!(case.status, TestCaseStatus::NonSuccess { .. }) {
-            case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
-            case.status.set_message(warnings.join("; "));
-        }
     }
 
     let earlier = record.earlier.iter();

@@ -13,7 +13,7 @@ use faultline_base::sanitize;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite};
 
 use super::run_record::{Outcome, RunRecord};
-use super::{NO_FAULTS, cause, decisive, denied, had_no_faults, not_started, skipped};
+use super::{NO_FAULTS, cause, decisive, had_no_faults, not_started, skipped};
 
 /// A run or bare history as a suite of tests.
 struct Suite<'a> {
@@ -98,12 +98,12 @@ impl Suite<'_> {
         suite.add_property(("command", sanitize::line(&self.command).as_str()));
         match self.outcome {
             Ok(run_verdict) => {
-                self.add_warnings(&mut suite, run_verdict);
+                add_warnings(&mut suite, run_verdict);
                 suite.add_property(("verdict", cause(run_verdict).as_str()));
                 if had_no_faults(run_verdict) {
                     suite.add_property(("faults", NO_FAULTS));
                 }
-                for check in skipped::counted(run_verdict).filter(|it| it.name != denied::NAME) {
+                for check in skipped::counted(run_verdict) {
                     suite.add_test_case(self.case(&sanitize::texts(check)));
                 }
                 for check in run_verdict.skipped() {
@@ -144,23 +144,6 @@ impl Suite<'_> {
         name.filter(is_here).unwrap_or(run_complete::NAME)
     }
 
-    /// JUnit has no warnings, so they are properties and output, and a test if they are denied.
-    fn add_warnings(&self, suite: &mut TestSuite, verdict: &Judgement) {
-        let lines: Vec<_> = verdict.warnings.iter().map(|it| sanitize::line(&it)).collect();
-        suite.add_properties(lines.iter().map(|line| ("warning", line.as_str())));
-        if !lines.is_empty() {
-            suite.set_system_err(format!("warning: {}", lines.join("\nwarning: ")));
-        }
-        if self.run.is_some_and(|run| run.denies_warnings) {
-            let result = if lines.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-            suite.add_test_case(self.case(&CheckReport::new(
-                denied::NAME,
-                result,
-                lines.join("; "),
-            )));
-        }
-    }
-
     fn skipped_case(&self, check: &CheckReport) -> TestCase {
         let mut case = self.case(check);
         case.status = TestCaseStatus::skipped();
@@ -186,6 +169,15 @@ impl Suite<'_> {
         lines.push(&again);
         status.set_description(lines.join("\n"));
         status
+    }
+}
+
+/// The test `warnings` names only the first, so all are properties and output.
+fn add_warnings(suite: &mut TestSuite, verdict: &Judgement) {
+    let lines: Vec<_> = verdict.warnings.iter().map(|it| sanitize::line(&it)).collect();
+    suite.add_properties(lines.iter().map(|line| ("warning", line.as_str())));
+    if !lines.is_empty() {
+        suite.set_system_err(format!("warning: {}", lines.join("\nwarning: ")));
     }
 }
 

@@ -2,7 +2,6 @@
 //! [`sanitize`].
 
 mod campaign;
-mod denied;
 mod difference;
 mod explanation;
 mod github;
@@ -39,7 +38,6 @@ use crate::story::Story;
 pub use crate::story::seconds;
 pub(crate) use campaign::campaign_page;
 pub use campaign::{campaign_summary, record_line, write_campaign};
-pub use denied::deny_warnings;
 pub use difference::difference;
 pub use github::GitHub;
 pub use invocation::{Invocation, ReportFiles};
@@ -99,7 +97,6 @@ fn recorded(directory: &Path, run_verdict: &Judgement) -> anyhow::Result<RunReco
         started: info.started.clone(),
         took: Duration::from_nanos(took),
         earlier: Vec::new(),
-        denies_warnings: false,
         reproduction: None,
         shortage: None,
         outcome: Outcome::Checked {
@@ -198,9 +195,6 @@ fn decisive(run_verdict: &Judgement) -> Option<&CheckReport> {
 
 /// Says what to do about a run whose verdict is unknown.
 fn next_step(run_verdict: &Judgement) -> Option<String> {
-    if denied::is_denied(run_verdict) {
-        return Some(denied::next_step(run_verdict));
-    }
     if !is_run(run_verdict) {
         return None;
     }

@@ -14,7 +14,10 @@ pub(super) fn remarks(verdict: &Judgement) -> impl Iterator<Item = (&'static str
     remarks.extend(damaged_files(verdict).map(|files| ("damaged", files)));
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
-    remarks.extend(next_step(verdict).map(|step| ("next", step)));
+    // A warning has its own advice.
+    if Unknown::of(verdict).is_none_or(|unknown| unknown.warning().is_none()) {
+        remarks.extend(next_step(verdict).map(|step| ("next", step)));
+    }
     remarks.extend(doubt_beside_violation(verdict).map(|note| ("note", note)));
     remarks.extend(never_injected(verdict).map(|note| ("note", note)));
     remarks.extend(not_compared(verdict).map(|note| ("note", note)));
@@ -22,6 +25,7 @@ pub(super) fn remarks(verdict: &Judgement) -> impl Iterator<Item = (&'static str
     let named = |warning: &Warning| format!("{warning} [{}]", warning.kind.name());
     remarks.extend(verdict.warnings.iter().map(|warning| ("warning", named(warning))));
     remarks.extend(verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone())));
+    remarks.extend(verdict.notes.iter().map(|note| ("note", named(note))));
     remarks.into_iter()
 }
 

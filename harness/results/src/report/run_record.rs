@@ -10,14 +10,12 @@ use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_os::resources::Resource;
-use faultline_search::runner::{Conclusion, is_warned_by_host, may_repeat};
+use faultline_search::runner::may_repeat;
 use faultline_search::shrink::Reproduction;
 use serde_json::{Value, json};
 
 use super::terminal::painted_rows;
-use super::{
-    NO_FAULTS, cause, code_word, denied, had_no_faults, next_step, qualified_pass, reason, word,
-};
+use super::{NO_FAULTS, cause, code_word, had_no_faults, next_step, qualified_pass, reason, word};
 
 /// One run of a command.
 #[derive(Debug)]
@@ -36,8 +34,6 @@ pub struct RunRecord {
     pub outcome: Outcome,
     /// The attempts before this one, which lacked evidence (`--retries`).
     pub earlier: Vec<Self>,
-    /// Whether [`Self::deny_warnings`] has been applied.
-    pub denies_warnings: bool,
     /// What it found, if it was meant to reproduce a violation.
     pub reproduction: Option<Reproduction>,
     /// What the host lacked, if the run failed for that reason.
@@ -46,6 +42,7 @@ pub struct RunRecord {
 
 /// How a run ended.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "nearly every run has a verdict")]
 pub enum Outcome {
     /// In a verdict.
     Checked {
@@ -65,20 +62,6 @@ impl RunRecord {
         Self { reproduction: verdict.map(|it| Reproduction::of(wanted, it)), ..self }
     }
 
-    /// Applies `--deny-warnings`, also to the reports in its directory.
-    pub fn deny_warnings(&mut self) -> anyhow::Result<()> {
-        self.denies_warnings = true;
-        let Outcome::Checked { directory, info, run_verdict } = &mut self.outcome else {
-            return Ok(());
-        };
-        denied::deny_warnings(run_verdict);
-        if denied::is_denied(run_verdict) {
-            super::write(directory, info, run_verdict)?;
-            super::write_junit_of_run(self)?;
-        }
-        Ok(())
-    }
-
     pub(super) fn run_verdict(&self) -> Option<&Judgement> {
         let Outcome::Checked { run_verdict, .. } = &self.outcome else { return None };
         Some(run_verdict)
@@ -90,22 +73,13 @@ impl RunRecord {
     }
 
     /// Whether another attempt may take its place.
-    pub fn may_repeat(&self, denies_warnings: bool) -> bool {
-        let Some(verdict) = self.run_verdict() else { return false };
-        may_repeat(verdict) || denies_warnings && is_warned_by_host(verdict)
-    }
-
-    fn conclusion(&self) -> Conclusion {
-        let conclusion = match &self.outcome {
-            Outcome::Checked { run_verdict, .. } => Conclusion::of(run_verdict),
-            Outcome::Failed(_) => Conclusion::new(ExitCode::RunFailed, false),
-        };
-        conclusion.after_attempts(self.earlier.len())
+    pub fn may_repeat(&self) -> bool {
+        self.run_verdict().is_some_and(may_repeat)
     }
 
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
-        self.conclusion().is_flaky()
+        self.exit_code() == ExitCode::Valid && !self.earlier.is_empty()
     }
 
     /// Describes its earlier attempts and its warnings.
@@ -117,11 +91,11 @@ impl RunRecord {
     }
 
     pub fn exit_code(&self) -> ExitCode {
-        self.conclusion().exit_code()
+        self.run_verdict().map_or(ExitCode::RunFailed, |it| it.verdict.into())
     }
 
     pub(super) fn word(&self) -> &'static str {
-        conclusion_word(self.conclusion())
+        result_word(self.exit_code(), self.is_flaky())
     }
 
     /// Summarises the reason for the result in a line.
@@ -193,8 +167,8 @@ impl RunRecord {
 }
 
 /// Returns the word for a result: PASS, FLAKY, FAIL, UNKNOWN, or ERROR if the run failed.
-pub(super) fn conclusion_word(conclusion: Conclusion) -> &'static str {
-    if conclusion.is_flaky() { "FLAKY" } else { code_word(conclusion.exit_code()) }
+pub(super) fn result_word(code: ExitCode, is_flaky: bool) -> &'static str {
+    if is_flaky { "FLAKY" } else { code_word(code) }
 }
 
 /// Returns a verdict in one line. `subject` names what was checked.
@@ -236,7 +210,6 @@ pub(super) mod tests {
             took: Duration::from_millis(12_500),
             outcome,
             earlier: Vec::new(),
-            denies_warnings: false,
             reproduction: None,
             shortage: None,
         }

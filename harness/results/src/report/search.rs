@@ -97,8 +97,7 @@ pub(super) fn headline(summary: &Summary) -> String {
         0 => String::new(),
         count => format!("; {}", counted(count, "suspicion")),
     };
-    let warnings = String::from_iter(summary.warnings.iter().map(|it| format!("{}; ", it.message)));
-    format!("{}: {warnings}{}{suspicions}", summary.system, summary.conclusion)
+    format!("{}: {}{suspicions}", summary.system, summary.conclusion)
 }
 
 fn in_markdown(compared: &Compared<'_, Summary>) -> String {
@@ -126,12 +125,11 @@ fn in_markdown(compared: &Compared<'_, Summary>) -> String {
 }
 
 fn sections(summary: &Summary) -> Vec<Section<'_>> {
-    warnings(summary).into_iter().chain(findings(summary)).chain(lists(summary, true)).collect()
+    findings(summary).chain(lists(summary, true)).collect()
 }
 
 fn failure_sections(summary: &Summary) -> Vec<Section<'_>> {
-    let mut sections = Vec::from_iter(warnings(summary));
-    sections.extend(findings(summary).map(|it| Section { listing: None, ..it }));
+    let mut sections = Vec::from_iter(findings(summary).map(|it| Section { listing: None, ..it }));
     sections.push(suspicions(summary));
     let unplayed = summary.coverage.iter().filter(|it| it.played == 0);
     let unplayed = Vec::from_iter(unplayed.map(|it| it.family)).join(", ");
@@ -161,15 +159,6 @@ fn findings(summary: &Summary) -> impl Iterator<Item = Section<'_>> {
 fn suspicions(summary: &Summary) -> Section<'_> {
     let title = "Suspicions, which are no findings".into();
     Section { title, items: notes(&summary.suspicions), listing: None }
-}
-
-/// Returns the warnings. They come first, because they say what the rest is worth.
-pub(super) fn warnings(summary: &Summary) -> Option<Section<'_>> {
-    let items = Vec::from_iter(summary.warnings.iter().map(|it| plain(it.to_string())));
-    if items.is_empty() {
-        return None;
-    }
-    Some(Section { title: "Warnings".into(), items, listing: None })
 }
 
 /// Returns the sections after the findings. A page with charts needs no metrics in them.

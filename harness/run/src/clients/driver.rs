@@ -25,7 +25,7 @@ use super::runner::ClientProcess;
 use super::worker::{Shared, Worker};
 
 /// How long clients may take to connect before the first operation.
-const CONNECT_LIMIT: Duration = Duration::from_secs(15);
+pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(15);
 /// Pause between two attempts of a final step.
 const FINAL_STEP_PAUSE: Duration = Duration::from_millis(100);
 /// The error of a read that found no value after a write of 0.
@@ -55,6 +55,9 @@ impl ClientPool {
         let mut connecting = JoinSet::new();
         for index in 0..workload.clients.count as usize {
             let mut client = ClientProcess::new(self, index, workload, seed);
+            if (workload.clients.count as usize) < self.names.len() {
+                client.steering = Some(self.steering.clone());
+            }
             connecting.spawn(async move {
                 // A client that has not connected in time takes part all the same.
                 let _ = tokio::time::timeout(CONNECT_LIMIT, client.connect()).await;
@@ -179,7 +182,7 @@ fn deal(keys: Vec<Vec<FinalStep>>, clients: usize) -> Vec<Vec<FinalStep>> {
 fn must_deliver(workload: &Workload) -> bool {
     let work = &workload.workload;
     let may_lose = work.delivery == Some(Guarantee::AtMostOnce);
-    work.kind == ObjectKind::Broker && !may_lose && workload.expect.redelivers_within.is_some()
+    work.kind == ObjectKind::Broker && !may_lose
 }
 
 /// Performs a final step as often as it says, or until it returns nothing.

@@ -14,6 +14,7 @@ use super::router::Router;
 use super::runner::ClientProcess;
 use super::steering::Steering;
 use super::undelivered::Undelivered;
+use super::worked::Worked;
 
 /// Opens the connections of a client process, given its number.
 pub type Connect = Box<dyn Fn(usize) -> Box<dyn Client> + Send + Sync>;
@@ -38,6 +39,7 @@ pub struct ClientPool {
     pub(crate) steering: Arc<Steering>,
     pub(crate) undelivered: Arc<Undelivered>,
     pub(crate) exchanges: Arc<Exchanges>,
+    pub(crate) worked: Arc<Worked>,
     /// The clients of a broker after their work, still connected.
     pub(crate) consumers: Mutex<Vec<ClientProcess>>,
 }
@@ -57,6 +59,7 @@ impl ClientPool {
             steering: Arc::default(),
             undelivered: Arc::default(),
             exchanges: Arc::default(),
+            worked: Arc::default(),
             consumers: Mutex::default(),
         }
     }

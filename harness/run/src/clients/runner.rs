@@ -22,7 +22,9 @@ use super::memory::Memory;
 use super::pool::ClientPool;
 use super::recent_writes::RecentWrites;
 use super::router::Router;
+use super::steering::{Steering, is_among};
 use super::undelivered::Undelivered;
+use super::worked::Worked;
 
 /// Pause before a retry. A cluster without a leader refuses at once.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -68,6 +70,9 @@ pub struct ClientProcess {
     /// The deliveries that it has not acknowledged on purpose, since it last crashed.
     pub(super) forgotten: VecDeque<Forgotten>,
     exchanges: Arc<Exchanges>,
+    worked: Arc<Worked>,
+    /// Present if there are fewer clients than nodes, so that none may be pinned to the leader.
+    pub(super) steering: Option<Arc<Steering>>,
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
     random: Random,
@@ -111,6 +116,8 @@ impl ClientProcess {
             undelivered: pool.undelivered.clone(),
             forgotten: VecDeque::new(),
             exchanges: pool.exchanges.clone(),
+            worked: pool.worked.clone(),
+            steering: None,
             nodes,
             random: stream(seed, &format!("routing {index}")),
             process: pool.next_process.fetch_add(1, Ordering::Relaxed),
@@ -128,7 +135,20 @@ impl ClientProcess {
         if self.routing == Routing::Leader {
             self.route();
         }
+        self.connect_to_target().await;
+    }
+
+    pub(super) async fn connect_to_target(&mut self) {
         self.client.connect(&self.nodes[self.target]).await;
+    }
+
+    /// Sends an operation to the target once, outside the history.
+    pub(super) async fn attempt_unrecorded(&mut self, mut operation: Operation) -> Outcome {
+        self.memory.fill_in(&mut operation);
+        let node = &self.nodes[self.target];
+        let outcome = self.client.attempt(node, &operation, None, self.timeout).await;
+        self.memory.learn(&operation, &outcome);
+        outcome
     }
 
     /// Lists the nodes that it has asked.
@@ -232,6 +252,9 @@ impl ClientProcess {
 
         // Update the recent writes, which the reads of other clients follow.
         let is_ok = outcome.event_type == EventType::Ok;
+        if is_ok {
+            self.worked.note(operation);
+        }
         let followed = self.follows.take();
         if let Some(key) = followed
             && !is_ok
@@ -290,6 +313,11 @@ impl ClientProcess {
     fn choose_next_node(&mut self, first: usize, operation: &Operation, outcome: &Outcome) {
         match self.routing {
             Routing::Leader => self.follow(outcome),
+            Routing::Pinned if self.may_miss_leader(operation, outcome) => {
+                // Its guarantees as a session hold on one node only.
+                self.crash();
+                self.target = (first + 1) % self.nodes.len();
+            }
             Routing::Pinned => self.target = first,
             Routing::Near if !is_read(operation) => {
                 self.follow(outcome);
@@ -297,6 +325,15 @@ impl ClientProcess {
             }
             Routing::Near | Routing::Any => {}
         }
+    }
+
+    /// Whether no client has been served this kind since the heal, perhaps only because none is
+    /// pinned to the leader.
+    fn may_miss_leader(&self, operation: &Operation, outcome: &Outcome) -> bool {
+        let Some(steering) = self.steering.as_ref().filter(|_| !outcome.is_served()) else {
+            return false;
+        };
+        is_among(operation, &steering.missing(&self.recorder))
     }
 
     /// Loses all connections, and goes on as a new process.

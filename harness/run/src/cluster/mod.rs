@@ -12,6 +12,7 @@ mod existing;
 mod first_start;
 mod hosts;
 mod limits;
+mod log_matches;
 mod log_watch;
 mod node_log;
 mod power;
@@ -33,6 +34,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use checker::nemesis::ProcessEnd;
 use faultline_base::harness_mutant::HarnessMutant;
+use faultline_base::recorder::Recorder;
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::Links;
 use faultline_os::disk::{FileCalls, LossyDisks};
@@ -164,6 +166,8 @@ pub struct Cluster {
     /// The intercepted file operations of nodes whose disk may be disturbed.
     pub(crate) intercepted: BTreeMap<String, Arc<FileCalls>>,
     pub(crate) log_watches: LogWatches,
+    /// Gets the log lines that show a violation, if the cluster is that of a run.
+    recorder: Option<Arc<Recorder>>,
     pub(crate) hosts: Hosts,
     /// The node from which an operator forms the cluster anew, during a start for that.
     bootstrap: Option<String>,
@@ -204,11 +208,18 @@ impl Cluster {
             clocks: BTreeMap::new(),
             intercepted: BTreeMap::new(),
             log_watches: LogWatches::default(),
+            recorder: None,
             hosts: Hosts::default(),
             bootstrap: None,
             is_over: false,
             mutant: None,
         }
+    }
+
+    /// Records the lines of nodes that show a violation.
+    pub(crate) fn checking_logs(mut self, recorder: &Arc<Recorder>) -> Self {
+        self.recorder = Some(recorder.clone());
+        self
     }
 
     /// Sets the deliberate defect of the harness, if any.

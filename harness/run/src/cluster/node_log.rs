@@ -7,13 +7,14 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::nemesis::{NodeLine, ProcessEnd};
-use faultline_base::recorder::monotonic;
+use checker::nemesis::{NodeLine, Note, ProcessEnd};
+use faultline_base::recorder::{Line, Recorder, monotonic};
 use faultline_base::run_directory::logs::{self, LineTimes, LogWriter};
 use faultline_base::sanitize;
 use faultline_os::crash::Crash;
 use faultline_systems::System;
 
+use super::log_matches::LogMatches;
 use super::log_watch::LogWatches;
 use super::recent_output::{RecentOutput, RecentOutputs};
 
@@ -95,6 +96,7 @@ impl std::fmt::Display for LastOutput {
 pub(super) struct Listeners<'a> {
     pub(super) system: &'a Arc<dyn System>,
     pub(super) watches: &'a LogWatches,
+    pub(super) recorder: Option<&'a Arc<Recorder>>,
     pub(super) node: &'a str,
     pub(super) incarnation: u64,
 }
@@ -108,7 +110,7 @@ pub(super) fn follow_output(
     listeners: Listeners<'_>,
     outputs: RecentOutputs,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
-    let Listeners { system, watches, node, incarnation } = listeners;
+    let Listeners { system, watches, recorder, node, incarnation } = listeners;
     let file = LogWriter::create(log, epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
     let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));
@@ -121,12 +123,21 @@ pub(super) fn follow_output(
         let system = system.clone();
         let node = node.to_string();
         let watches = watches.clone();
+        let recorder = recorder.cloned();
         std::thread::Builder::new().name("log".into()).spawn(move || {
+            let mut matches = LogMatches::default();
+            let mut record = |note: Note, value: NodeLine| {
+                let line = Line::note(note, value.incarnation(incarnation));
+                let line = Line { node: Some(node.clone()), ..line };
+                recorder.as_ref().map_or(Duration::ZERO, |recorder| recorder.record(line))
+            };
             let take = |line: &[u8]| {
                 watches.printed(&node, line);
                 let is_taken = take(&*system, &node, incarnation, line);
                 if !is_taken {
-                    recent.add(line);
+                    let text = String::from_utf8_lossy(line);
+                    let rule = |text: &str| system.log_rule(text);
+                    recent.add(line, matches.read(text.trim_end(), rule, &mut record));
                 }
                 is_taken
             };

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
+use checker::nemesis::EndCause;
 use faultline_base::sanitize::secrets;
 use faultline_os::crash::{Outputs, Printed};
 
@@ -23,17 +24,22 @@ pub(super) struct RecentOutput(Arc<Mutex<Lines>>);
 struct Lines {
     lines: VecDeque<(Instant, Vec<u8>)>,
     bytes: usize,
+    /// The worst failure in any line so far.
+    failure: Option<EndCause>,
 }
 
 impl RecentOutputs {
     pub(super) fn read(&self) -> Outputs {
-        Outputs { errors: self.errors.read(), output: self.output.read() }
+        let in_errors = self.errors.lock().failure;
+        let failure = in_errors.max(self.output.lock().failure);
+        Outputs { errors: self.errors.read(), output: self.output.read(), failure }
     }
 }
 
 impl RecentOutput {
-    pub(super) fn add(&self, line: &[u8]) {
+    pub(super) fn add(&self, line: &[u8], failure: Option<EndCause>) {
         let mut recent = self.lock();
+        recent.failure = recent.failure.max(failure);
         while recent.bytes > BYTES_MAX
             && let Some((_, oldest)) = recent.lines.pop_front()
         {

@@ -54,8 +54,17 @@ impl Cluster {
         let namespace = self.links.namespace_of(name);
         let system = &self.system;
         let log_watches = &self.log_watches;
-        let starter =
-            Starter { spawner, system, start, exits, namespace, log_watches, epoch: self.epoch };
+        let recorder = self.recorder.as_ref();
+        let starter = Starter {
+            spawner,
+            system,
+            start,
+            exits,
+            namespace,
+            log_watches,
+            recorder,
+            epoch: self.epoch,
+        };
         let process = Process::start(&starter, launch, &log)?;
 
         // Tell the faults and the test commands about the new processes.

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use checker::nemesis::{NodeLine, ProcessEnd};
+use faultline_base::recorder::Recorder;
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
 use faultline_os::spawner::Spawner;
@@ -69,6 +70,7 @@ pub(super) struct Starter<'a> {
     /// The network namespace of the node, if it has one.
     pub(super) namespace: Option<Arc<Namespace>>,
     pub(super) log_watches: &'a LogWatches,
+    pub(super) recorder: Option<&'a Arc<Recorder>>,
     /// The start of the run on the monotonic clock.
     pub(super) epoch: u64,
 }
@@ -93,8 +95,13 @@ impl Starter<'_> {
         let pid = kept.pid();
         let outputs =
             if sidecar.is_some() { RecentOutputs::default() } else { fate.outputs.clone() };
-        let listeners =
-            Listeners { system: self.system, watches: self.log_watches, node, incarnation };
+        let listeners = Listeners {
+            system: self.system,
+            watches: self.log_watches,
+            recorder: self.recorder,
+            node,
+            incarnation,
+        };
         let waiter = Waiter {
             logging: follow_output(stdout, stderr, log, self.epoch, listeners, outputs.clone())?,
             outputs,

@@ -283,24 +283,28 @@ impl CommandFault {
         returns?.into_iter().max()
     }
 
-    /// Says why the fault may have tested less on a node than it seems.
+    /// Warns if the fault ended early on a node. Without `end`, the node is expected to be
+    /// restored externally.
     fn warning(&self, affected: &AffectedNode) -> Option<String> {
-        let node = &affected.node;
-        let hook = &self.hook;
-        if hook == PARTITION && affected.clients.is_some_and(|clients| !clients.served) {
-            return Some(format!(
-                "{node} served no client during the partition, so its stale reads could not have \
-                 been seen: unless it refuses by design, let clients reach it"
-            ));
-        }
-        // Without `end`, the node is expected to be restored externally.
-        if affected.returned.is_some() && affected.end.is_some() {
-            return Some(format!(
-                "{node} was back before the end of the {hook}: keep its supervisor from restarting \
-                 or resuming it"
-            ));
-        }
-        None
+        (affected.returned.is_some() && affected.end.is_some()).then(|| {
+            format!(
+                "{} was back before the end of the {}: keep its supervisor from restarting or \
+                 resuming it",
+                affected.node, self.hook
+            )
+        })
+    }
+
+    /// Says if an isolated node served nobody, as many correct ones do.
+    fn note(&self, affected: &AffectedNode) -> Option<String> {
+        let served_nobody = affected.clients.is_some_and(|clients| !clients.served);
+        (self.hook == PARTITION && served_nobody).then(|| {
+            format!(
+                "{} served no client during the partition, so its stale reads could not have been \
+                 seen: unless it refuses by design, let clients reach it",
+                affected.node
+            )
+        })
     }
 }
 
@@ -371,6 +375,7 @@ impl Injected for CommandFault {
             evidence,
         }
         .with_warnings(warnings)
+        .with_notes(self.affected.iter().filter_map(|it| self.note(it)).collect())
     }
 }
 

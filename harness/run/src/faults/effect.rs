@@ -31,4 +31,12 @@ impl Effect {
         }
         self
     }
+
+    /// Says what the fault could not test, for a reason that correct systems have too.
+    pub(super) fn with_notes(mut self, notes: Vec<String>) -> Self {
+        if !notes.is_empty() {
+            self.evidence = self.evidence.notes(&notes);
+        }
+        self
+    }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use checker::timeline::baseline::RATE_PERIOD;
 use faultline_base::recorder::Recorder;
 use faultline_systems::System;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 
 use crate::clients::Steering;
 
@@ -34,11 +34,11 @@ pub(crate) struct FullRecovery {
 struct Pause<'a>(&'a Steering);
 
 impl FullRecovery {
-    /// Waits until the system serves as it did before. Before the first fault, it gives the
-    /// clients, which began at `start`, time for a baseline.
-    pub(crate) async fn await_baseline(&self, start: Instant) {
+    /// Waits until the system serves as it did before. Before the first fault, the system has
+    /// just served its first writes, and the baseline begins with those.
+    pub(crate) async fn await_baseline(&self) {
         if self.recorder.first_fault().is_none() {
-            return sleep_until(start + Duration::from_nanos(RATE_PERIOD)).await;
+            return sleep(Duration::from_nanos(RATE_PERIOD)).await;
         }
         while !self.is_back() {
             sleep(POLL_INTERVAL).await;

@@ -152,7 +152,7 @@ impl OccurrenceTask {
 
         let Some(full) = &wait.full else { return Ok(()) };
         let end = end + Duration::from_nanos(EXTRA_WAIT);
-        let is_back = timeout_at(end, full.await_baseline(events.start())).await;
+        let is_back = timeout_at(end, full.await_baseline()).await;
         is_back.map_err(|_| line().what("the healed cluster was slow to reach its baseline"))?;
 
         let agree = full.replicas_agree().await;

@@ -11,7 +11,8 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::limits::{recovery_limit, recovery_wait};
+use super::Options;
+use super::limits::{WATCH, recovery_limit, recovery_wait};
 use super::test_bed::TestBed;
 
 const PAUSE: Duration = Duration::from_millis(20);
@@ -25,7 +26,12 @@ struct Limits {
 
 impl TestBed {
     /// Records whether the system is back. One that does not serve at all has had its time.
-    pub(super) async fn await_baseline(&mut self, workload: &Workload, stop: &CancellationToken) {
+    pub(super) async fn await_baseline(
+        &mut self,
+        workload: &Workload,
+        options: &Options,
+        stop: &CancellationToken,
+    ) {
         if self.recorder.first_fault().is_none()
             || workload.is_test()
             || !self.serves_again(workload)
@@ -33,6 +39,10 @@ impl TestBed {
             return;
         }
         self.await_starts(workload, stop).await;
+        if options.watches && self.has_ended_with_last_rule(workload) {
+            let watch = self.injector.while_alive(sleep(WATCH));
+            stop.run_until_cancelled(self.has_violation.run_until_cancelled(watch)).await;
+        }
 
         let deadline = self.recorder.slow.deadline(recovery_wait(workload));
         while !stop.is_cancelled() {
@@ -42,6 +52,12 @@ impl TestBed {
             }
             self.injector.while_alive(sleep(PAUSE)).await;
         }
+    }
+
+    fn has_ended_with_last_rule(&self, workload: &Workload) -> bool {
+        workload.faults.iter().any(|rule| rule.when.is_chained())
+            && !self.recorder.has_active_fault()
+            && !self.injector.has_lost_node.is_cancelled()
     }
 
     /// Waits for the nodes that still start, because the return of one may be what does the harm.
@@ -80,8 +96,12 @@ pub(super) fn end_of_wait(
     };
     recorder.compared(|Comparisons { of_incidents, of_run }| {
         let of_incident = conclude(of_incidents, &limits)?;
-        let Some(of_run) = of_run else { return Some(of_incident) };
-        Some(conclude(of_run, &limits)?.with_shortfall_of(of_incident))
+        let of_run = conclude(of_run, &limits)?;
+        if workload.expect.recovers_to.is_some() {
+            return Some(of_run.with_shortfall_of(of_incident));
+        }
+        // Each incident may have cost too little to count.
+        Some(if matches!(of_run, Throughput::Below { .. }) { of_run } else { of_incident })
     })
 }
 

@@ -19,6 +19,9 @@ pub(super) const RECOVERY_LIMIT: Duration = Duration::from_nanos(DEFAULT_LIMIT);
 /// How long preparing the objects may take. No fault has happened yet at that point.
 pub(super) const PREPARE_LIMIT: Duration = Duration::from_secs(10);
 pub(super) const FINAL_READS_LIMIT: Duration = Duration::from_secs(10);
+/// How long clients go on after the last rule of a run that ends with it. What a fault has broken
+/// may take a while to show.
+pub(super) const WATCH: Duration = Duration::from_secs(10);
 /// Extra time for starting, healing and stopping processes on a slow machine.
 const SLACK: Duration = Duration::from_secs(30);
 
@@ -37,7 +40,10 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + 4 * recovery
         // The rate may stay below the baseline.
         + 2 * (recovery + Duration::from_nanos(EXTRA_WAIT))
-        + retrying
+        // Final requests go to any node, and then to each. One may be served at the last moment.
++ 6 * (recovery + workload.clients.timeout * workload.system.nodes)
++ WATCH
++ retrying
         + 2 * final_reads_limit(workload)
         + unreadable_key_wait(workload)
         + draining

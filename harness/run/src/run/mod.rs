@@ -4,7 +4,7 @@
 //! 2. *Settle* waits for a leader, and creates what the clients need.
 //! 3. *Drive* lets the clients work while faults are injected.
 //! 4. *Heal* ends the faults, and waits until the cluster serves again.
-//! 5. *Final reads* read everything once more.
+//! 5. *Final reads* read everything once more. *Final requests* then ask for all that has worked.
 //! 6. *Stop* ends the nodes, and completes the history.
 //! 7. *Check* derives the verdict from the run directory.
 //!
@@ -152,6 +152,12 @@ impl Run<'_> {
 
         // An error waits until the nodes have stopped.
         let mut outcome = self.exercise(&mut bed, schedule, &history.stop).await;
+        // They write, which would hide from the user of a held cluster what made its run fail.
+        if outcome.is_ok()
+            && !self.should_hold(&mut bed, &history.last_line(self.options), interrupt)
+        {
+            bed.send_final_requests(self.workload, &history.stop).await;
+        }
         bed.explain_missing_address();
         if outcome.is_ok() {
             outcome = bed.system.check_port_conflicts().map_err(anyhow::Error::msg);
@@ -201,7 +207,7 @@ impl Run<'_> {
         record_omissions(self, &injected, &bed.recorder);
         let _majority_watch = bed.stop_without_majority(workload, stop);
         let healed_at = bed.recorder.now();
-        bed.heal(workload, driving, stop).await?;
+        bed.heal(workload, driving, options, stop).await?;
         bed.requests.finish_census();
         bed.record_stale_connections(workload);
 

@@ -213,6 +213,7 @@ impl TestBed {
         &mut self,
         workload: &Workload,
         mut driving: Driving,
+        options: &Options,
         interrupt: &CancellationToken,
     ) -> anyhow::Result<()> {
         let passed = self.injector.network().passed();
@@ -225,7 +226,7 @@ impl TestBed {
         // Further writes could repair a replica that has stayed behind, and so hide it.
         self.behind_since = self.finish_catch_up(driving.catch_up.take()).await;
         if !self.has_lagging_replica() {
-            self.await_service(workload, &passed, interrupt).await;
+            self.await_service(workload, &passed, options, interrupt).await;
         }
 
         driving.stop.cancel();
@@ -242,6 +243,7 @@ impl TestBed {
         &mut self,
         workload: &Workload,
         passed: &BTreeMap<LinkName, u64>,
+        options: &Options,
         interrupt: &CancellationToken,
     ) {
         self.clients.steering.want(self.generated_kinds(workload));
@@ -274,7 +276,7 @@ impl TestBed {
         } else if !workload.system.is_reference() {
             self.await_responses(workload, interrupt).await;
         }
-        self.await_baseline(workload, interrupt).await;
+        self.await_baseline(workload, options, interrupt).await;
     }
 
     /// Whether the healed cluster has used up `stall_limit` without serving. The final command of

@@ -15,8 +15,9 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::limits::catch_up_limit;
+use super::limits::{catch_up_limit, recovery_wait};
 use super::test_bed::TestBed;
+use crate::clients::ServingNode;
 
 /// How long a node may take to respond, after other nodes have used up the time.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);
@@ -30,11 +31,7 @@ impl TestBed {
     pub(super) async fn await_responses(&mut self, workload: &Workload, stop: &CancellationToken) {
         let limit = self.readiness_limit(workload).max(catch_up_limit(workload));
         let limit = limit.min(workload.expect.stall_limit.unwrap_or(limit));
-        let leaders = match SystemFile::of(&workload.system) {
-            Some(file) if file.sharded => Leaders::PerShard,
-            Some(file) if file.has_no_leaders() => Leaders::None,
-            _ => Leaders::One,
-        };
+        let leaders = leaders(workload);
         let recorder = self.recorder.clone();
         let shortfall = |node: &String| recorder.shortfall(node, leaders, IDLE_MAX);
         let mut silent = self.injector.expected_nodes();
@@ -53,6 +50,42 @@ impl TestBed {
                 self.record_not_ready(node, &what, began.elapsed());
             }
         }
+    }
+
+    /// Asks the system for all that has worked before, if it serves at all.
+    pub(super) async fn send_final_requests(
+        &mut self,
+        workload: &Workload,
+        stop: &CancellationToken,
+    ) {
+        let has_read_finally = self.suite.is_none() && self.recorder.phase() == "final-reads";
+        if !has_read_finally || !self.serves_again(workload) || self.has_stalled_node(workload) {
+            return;
+        }
+        let nodes = self.serving_nodes(workload);
+        let requests = self.clients.request_what_worked(workload, &nodes, recovery_wait(workload));
+        stop.run_until_cancelled(self.injector.while_alive(requests)).await;
+    }
+
+    /// Lists the nodes that clients use, that run and that no fault touches, the leader first.
+    fn serving_nodes(&self, workload: &Workload) -> Vec<ServingNode> {
+        let cluster = self.injector.cluster();
+        let mut names = self.injector.expected_nodes();
+        names.retain(|name| self.clients.names.contains(name) && cluster.running().contains(name));
+        let leader = self.observer.leader().map(|leader| leader.node);
+        names.sort_by_key(|name| Some(name) != leader.as_ref());
+
+        let mut nodes = Vec::new();
+        for name in names {
+            // The reference node may have left the cluster, and its log position shows more.
+            let kinds = if workload.system.is_reference() {
+                Vec::new()
+            } else {
+                self.recorder.owed_kinds(&name, leaders(workload))
+            };
+            nodes.push(ServingNode { incarnation: cluster.incarnation(&name), name, kinds });
+        }
+        nodes
     }
 
     /// Waits until every node is ready that no fault touches any more.
@@ -182,5 +215,14 @@ impl TestBed {
         let value = NodeLine::default().incarnation(cluster.incarnation(node)).running(is_running);
         let line = Line::note(Note::NotReady, value.what(what).waited_ns(waited));
         self.recorder.record(Line { node: Some(node.into()), ..line });
+    }
+}
+
+/// Returns how many nodes of the system lead at once.
+pub(super) fn leaders(workload: &Workload) -> Leaders {
+    match SystemFile::of(&workload.system) {
+        Some(file) if file.sharded => Leaders::PerShard,
+        Some(file) if file.has_no_leaders() => Leaders::None,
+        _ => Leaders::One,
     }
 }

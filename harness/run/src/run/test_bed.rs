@@ -109,6 +109,7 @@ impl TestBed {
             platform,
             exit_sender,
         )
+        .checking_logs(recorder)
         .with_mutant(options.mutant)
         .with_disks(disks(workload, schedule, recorder));
         cluster.intercept(workload, recorder, optional_disks);

@@ -41,8 +41,10 @@ impl SuiteRunner {
         // Drivers share one pool, and the `anytime_` commands have another.
         for prefixes in [&[Prefix::Parallel, Prefix::Serial][..], &[Prefix::Anytime]] {
             let Some(pool) = self.pool(prefixes, seed) else { continue };
-            for client in self.clients_of(prefixes[0]) {
-                clients.spawn(self.clone().repeat(pool.clone(), client, stop.clone()));
+            let all = self.clients_of(prefixes[0]);
+            for first in all.clone().take(self.clients) {
+                let own = (first..all.end).step_by(self.clients).collect();
+                clients.spawn(self.clone().repeat(pool.clone(), own, stop.clone()));
             }
         }
         for singleton in self.suite.with(&[Prefix::Singleton]) {
@@ -54,8 +56,8 @@ impl SuiteRunner {
     /// Returns the numbers of the clients that run a kind of command.
     pub(super) fn clients_of(&self, prefix: Prefix) -> Range<usize> {
         match prefix {
-            Prefix::Anytime if self.outline.has_drivers => self.clients..self.clients + 1,
-            _ => 0..self.clients,
+            Prefix::Anytime if self.outline.has_drivers => self.turns..self.turns + 1,
+            _ => 0..self.turns,
         }
     }
 
@@ -69,14 +71,20 @@ impl SuiteRunner {
         Some(Arc::new(Pool { deck, turn: RwLock::new(()) }))
     }
 
-    /// Runs one client, which executes commands from the pool until `stop`.
-    async fn repeat(self: Arc<Self>, pool: Arc<Pool>, client: usize, stop: CancellationToken) {
-        let next = async || {
-            let mut deck = pool.deck.lock().await;
-            deck.pace.tick().await;
-            self.take_untried(&deck.all, client).unwrap_or_else(|| deck.deal())
-        };
-        while let Some(command) = stop.run_until_cancelled(next()).await {
+    /// Runs clients in turns, which execute commands from the pool until `stop`.
+    async fn repeat(
+        self: Arc<Self>,
+        pool: Arc<Pool>,
+        clients: Vec<usize>,
+        stop: CancellationToken,
+    ) {
+        for client in clients.into_iter().cycle() {
+            let next = async {
+                let mut deck = pool.deck.lock().await;
+                deck.pace.tick().await;
+                self.take_untried(&deck.all, client).unwrap_or_else(|| deck.deal())
+            };
+            let Some(command) = stop.run_until_cancelled(next).await else { return };
             // The two guards differ in type, so a pair holds whichever was taken.
             let _turn = match command.prefix {
                 Prefix::Serial => (None, Some(pool.turn.write().await)),

@@ -64,7 +64,10 @@ pub(crate) struct SuiteRunner {
     avoided: watch::Sender<Vec<String>>,
     voters: Vec<String>,
     is_existing_cluster: bool,
+    /// The number of clients that run at once.
     clients: usize,
+    /// The number of clients that take turns. Each node has one, if commands are pinned to nodes.
+    turns: usize,
     /// The least time between the starts of two drivers.
     interval: Duration,
     timeout: Duration,
@@ -132,6 +135,7 @@ impl SuiteRunner {
         let group = || Group { threads: TaskTracker::new(), kill: stop.child_token() };
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
         let clients = workload.clients.count as usize;
+        let turns = clients.max(suite.pinned_nodes());
         let outline = suite.outline();
         let voters = workload.system.layout().voters();
         Ok(Arc::new(Self {
@@ -140,12 +144,13 @@ impl SuiteRunner {
             rules: Rules::of(&suite.spec),
             suite,
             recorder: recorder.clone(),
-            journal: Mutex::new(Journal::new(recorder.clone(), log, clients as u64 + 1)),
+            journal: Mutex::new(Journal::new(recorder.clone(), log, turns as u64 + 1)),
             hosts: cluster.hosts.clone(),
             starting: cluster.starting().clone(),
             avoided: watch::Sender::default(),
             voters,
             clients,
+            turns,
             interval: Duration::from_secs_f64(1.0 / workload.clients.rate),
             timeout: workload.clients.timeout,
             limits_files: faults.any(|fault| matches!(fault, Fault::Limit(_))),

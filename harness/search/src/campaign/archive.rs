@@ -65,12 +65,10 @@ impl Archive {
         self.append(&Line::Errors(errors))
     }
 
-    /// Records a run. Its directory is kept if there is room, unless it passed at once and without
-    /// a warning. A later merge may deny warnings, although this shard did not.
+    /// Records a run. Its directory is kept if there is room, unless it passed at once.
     pub(super) fn add_run(&mut self, run: &Run) -> anyhow::Result<Record> {
         let mut record = Record::new(run);
-        let is_of_interest =
-            record.outcome != RunOutcome::Valid || record.is_flaky() || !record.warnings.is_empty();
+        let is_of_interest = record.outcome != RunOutcome::Valid || record.is_flaky();
         let keeps = is_of_interest && self.state.has_room_for(&record);
         if !keeps {
             record.run_directory = None;

@@ -14,7 +14,7 @@ use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, Conclusion, RUNS, Run, RunPlan, RunResult};
+use crate::runner::{Attempt, RUNS, Run, RunPlan, RunResult};
 
 /// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -77,7 +77,7 @@ pub struct Record {
     pub earlier: Vec<Attempt>,
     /// The check that gave the `reason`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) unknown_check: Option<String>,
+    pub(crate) unknown_check: Option<String>,
     /// Whether only a slow host made it unknown.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub slow_host: bool,
@@ -119,15 +119,9 @@ impl Record {
         }
     }
 
-    /// Returns its result. `--deny-warnings` is not stored, because each merge may choose anew.
-    pub fn conclusion(&self) -> Conclusion {
-        Conclusion::new(self.outcome.into(), !self.warnings.is_empty())
-            .after_attempts(self.earlier.len())
-    }
-
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
-        self.conclusion().is_flaky()
+        self.outcome == RunOutcome::Valid && !self.earlier.is_empty()
     }
 
     /// Returns its fingerprints, with only that of the exit for a crash that has two.

@@ -5,7 +5,6 @@ use std::fmt;
 use std::path::Path;
 
 use checker::mutation::{self, Mutation, Noticed};
-use checker::report::Warning;
 use checker::verdict::ExitCode;
 use faultline_base::sanitize;
 use faultline_spec::shipped;
@@ -21,7 +20,7 @@ use super::results::Results;
 use super::shard::Shard;
 use crate::detection::{Detection, Kind};
 use crate::known::Known;
-use crate::runner::{Conclusion, exit_code_number};
+use crate::runner::exit_code_number;
 
 /// Version of `campaign.json`.
 const FORMAT: u32 = 1;
@@ -50,9 +49,6 @@ pub struct Summary {
     pub flaky: Vec<Group>,
     /// Runs with warnings, by their kind. The cause is the warning of the example.
     pub warnings: Vec<Group>,
-    /// Whether a warning changes the exit code.
-    #[serde(skip)]
-    pub denies_warnings: bool,
     /// What each shard has tested.
     pub origins: Vec<Origin>,
     /// Why the results are not those of the whole campaign, so that it cannot pass.
@@ -74,18 +70,6 @@ pub struct Summary {
     /// How probably the clean runs would have missed a bug, where an audit has measured that.
     #[serde(skip)]
     miss_probability: Option<String>,
-    /// How many of the valid runs have a warning.
-    #[serde(skip)]
-    warned: u64,
-    /// How many of these have only warnings that a slow host may explain.
-    #[serde(skip)]
-    warned_by_host: u64,
-    /// Whether every warning is one that a slow host may explain.
-    #[serde(skip)]
-    are_warnings_due_to_host: bool,
-    /// The limit of `--allow-slow-host`.
-    #[serde(skip)]
-    slow_host_percent: Option<f64>,
     /// How many violations are not known, with those that never come first in a run.
     #[serde(skip)]
     distinct_violations: usize,
@@ -111,12 +95,6 @@ pub struct Counts {
     /// Whether these are within the limit of `--allow-slow-host`.
     #[serde(skip)]
     pub tolerates_slow_host: bool,
-    /// The valid runs that `--deny-warnings` does not let pass.
-    #[serde(skip)]
-    pub denied: u64,
-    /// Those that it lets pass only because of `--allow-slow-host`.
-    #[serde(skip)]
-    pub tolerated_warnings: u64,
     /// Whether any run passed, apart from its known violations.
     #[serde(skip)]
     pub has_pass: bool,
@@ -165,20 +143,11 @@ impl Summary {
             repeated: runs.iter().map(|record| record.earlier.len() as u64).sum(),
             slow_host: with(RunOutcome::Undecided).filter(|record| record.slow_host).count() as u64,
             tolerates_slow_host: false,
-            denied: 0,
-            tolerated_warnings: 0,
             has_pass: with(RunOutcome::Valid).next().is_some()
                 || accepted.iter().any(|record| !record.otherwise_unknown),
         };
 
-        let broad_lines = broad_lines(&runs, known);
-        let mut all_warnings = runs.iter().flat_map(|record| &record.warnings);
-        let is_warned_by_host = |record: &&&Record| Warning::are_due_to_host(&record.warnings);
-
         let mut summary = Self {
-            are_warnings_due_to_host: broad_lines.is_empty() && all_warnings.all(|it| it.slow_host),
-            warned_by_host: with(RunOutcome::Valid).filter(is_warned_by_host).count() as u64,
-            slow_host_percent: None,
             format: FORMAT,
             exit_code: counts.exit_code(shortfalls.is_empty()),
             origins: results.origins(),
@@ -192,9 +161,7 @@ impl Summary {
             errors: groups(with(RunOutcome::Failed).copied()),
             assertions: Assertions::sum(runs.iter().map(|run| run.assertions.clone())),
             flaky: groups(runs.iter().copied().filter(|record| record.is_flaky())),
-            warnings: [warnings(&runs), broad_lines].concat(),
-            denies_warnings: false,
-            warned: with(RunOutcome::Valid).filter(|it| !it.warnings.is_empty()).count() as u64,
+            warnings: warnings(&runs),
             never: Gap::all(&runs),
             mutation_scores: mutation_scores(
                 with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied(),
@@ -211,49 +178,18 @@ impl Summary {
     /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of
     /// all.
     pub fn allow_slow_host(&mut self, percent: f64) {
-        self.slow_host_percent = Some(percent);
-        self.runs.tolerates_slow_host = self.tolerates(self.runs.slow_host);
+        let Counts { valid, violation, known, unknown, failed, slow_host, .. } = self.runs;
+        let runs = valid + violation + known + unknown + failed;
+        self.runs.tolerates_slow_host = 100.0 * slow_host as f64 / runs as f64 <= percent;
         if self.exit_code == ExitCode::Undecided {
             self.exit_code = self.runs.exit_code(self.incomplete.is_empty());
         }
-    }
-
-    /// Whether so many runs are within the limit of `--allow-slow-host`.
-    fn tolerates(&self, count: u64) -> bool {
-        let Counts { valid, violation, known, unknown, failed, .. } = self.runs;
-        let runs = valid + violation + known + unknown + failed;
-        self.slow_host_percent.is_some_and(|percent| 100.0 * count as f64 / runs as f64 <= percent)
-    }
-
-    /// Whether `--allow-slow-host` covers all warnings, together with the unknown runs.
-    fn tolerates_warnings(&self) -> bool {
-        let has_clean_pass = self.runs.valid > self.warned_by_host;
-        self.are_warnings_due_to_host
-            && has_clean_pass
-            && self.tolerates(self.runs.slow_host + self.warned_by_host)
     }
 
     /// Records an error of the command itself, so that the reports agree with its exit code.
     pub fn add_error(&mut self, code: ExitCode, error: &str) {
         self.exit_code = self.exit_code.merge(code);
         self.incomplete.push(format!("{error}."));
-    }
-
-    /// Returns the result of the campaign, before `--deny-warnings`.
-    pub fn conclusion(&self) -> Conclusion {
-        Conclusion::new(self.exit_code, !self.warnings.is_empty() && !self.tolerates_warnings())
-    }
-
-    /// Applies `--deny-warnings`.
-    pub fn deny_warnings(&mut self) {
-        let code = self.conclusion().denying_warnings(true).exit_code();
-        self.denies_warnings = code != self.exit_code;
-        self.exit_code = code;
-        if self.tolerates_warnings() {
-            self.runs.tolerated_warnings = self.warned;
-        } else {
-            self.runs.denied = self.warned;
-        }
     }
 
     /// Whether it has every shard and every planned run.
@@ -277,9 +213,6 @@ impl Summary {
     pub fn conclusion_in_words(&self) -> String {
         let violations = self.distinct_violations.max(self.failures.len());
         let found = match (violations, self.missed_fraction_max()) {
-            (0, _) if self.runs.denied > 0 => {
-                "No new violation, but with --deny-warnings a warning counts as a failure.".into()
-            }
             (0, Some(_)) if !self.is_complete() => {
                 "No new violation in the runs that ended.".into()
             }
@@ -382,9 +315,7 @@ impl fmt::Display for Counts {
             "unknown on a slow host"
         };
         let named = [
-            (self.valid - self.denied - self.tolerated_warnings, "passed"),
-            (self.tolerated_warnings, "with a warning on a slow host and tolerated"),
-            (self.denied, "with a warning"),
+            (self.valid, "passed"),
             (self.violation, "with a violation"),
             (self.known, "with a known violation"),
             (self.unknown - self.slow_host, "unknown"),
@@ -414,19 +345,6 @@ fn warnings(runs: &[&Record]) -> Vec<Group> {
                 *group = Group { runs: group.runs, ..new() };
             }
             group.runs += 1;
-        }
-    }
-    groups.into_values().collect()
-}
-
-/// Returns a warning for each crash that a known line accepts although it may be a new one.
-fn broad_lines(runs: &[&Record], known: &Known) -> Vec<Group> {
-    let mut groups = BTreeMap::new();
-    for record in runs {
-        for violation in &record.violations {
-            let Some(warning) = known.broad_line(violation) else { continue };
-            let new_group = || Group::new(warning.to_string(), record);
-            groups.entry(violation).or_insert_with(new_group).runs += 1;
         }
     }
     groups.into_values().collect()
@@ -489,7 +407,6 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
 
 #[cfg(test)]
 mod tests {
-    use checker::report::WarningKind;
 
     use super::super::examples::{mixed, record, results};
     use super::*;
@@ -601,25 +518,5 @@ mod tests {
         assert_eq!(code(98, true, 1.0), ExitCode::Undecided);
         assert_eq!(code(99, false, 100.0), ExitCode::Undecided);
         assert_eq!(code(0, true, 100.0), ExitCode::Undecided);
-    }
-
-    #[test]
-    fn denied_warnings_are_tolerated_like_unknown_runs_if_a_slow_host_may_explain_them() {
-        let degraded = Warning::new(WarningKind::Degraded, "slow".into(), "look");
-        let code = |passes, warning: &Warning, percent: Option<f64>| {
-            let warnings = vec![warning.clone()];
-            let warned = Record { warnings, ..record(0, RunOutcome::Valid, &[]) };
-            let runs = (1..=passes).map(|seed| record(seed, RunOutcome::Valid, &[]));
-            let mut summary = Summary::of(&results(runs.chain([warned])), &Known::default(), None);
-            percent.inspect(|percent| summary.allow_slow_host(*percent));
-            summary.deny_warnings();
-            summary.exit_code
-        };
-        assert_eq!(code(99, &degraded, Some(100.0)), ExitCode::Undecided);
-        let degraded = degraded.on_slow_host();
-        assert_eq!(code(99, &degraded, Some(1.0)), ExitCode::Valid);
-        assert_eq!(code(99, &degraded, None), ExitCode::Undecided);
-        assert_eq!(code(98, &degraded, Some(1.0)), ExitCode::Undecided);
-        assert_eq!(code(0, &degraded, Some(100.0)), ExitCode::Undecided);
     }
 }

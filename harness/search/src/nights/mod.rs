@@ -24,14 +24,6 @@ use crate::search::is_search;
 /// So many nights have a column in the table of failures.
 const COLUMNS_MAX: usize = 10;
 
-/// What counts as a failure, in every night that is compared.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules<'a> {
-    pub known: &'a Known,
-    /// Whether each kind of warning is one.
-    pub denies_warnings: bool,
-}
-
 /// A night in the table of failures.
 #[derive(Clone, Debug)]
 pub struct Column {
@@ -119,7 +111,7 @@ impl Nights {
     /// Compares a result with the earlier ones among `named`, or in these directories. Its own
     /// `shards` may be among them, and are left out. A missing or damaged result is only noted,
     /// because it says nothing about this one.
-    pub fn read(tonight: &Night, named: &[PathBuf], shards: &[PathBuf], rules: Rules<'_>) -> Self {
+    pub fn read(tonight: &Night, named: &[PathBuf], shards: &[PathBuf], known: &Known) -> Self {
         let mut unreadable = Vec::new();
         let mut note = |error: anyhow::Error| unreadable.push(format!("{error:#}"));
         let found = named.iter().flat_map(|directory| results_in(directory).map_err(&mut note));
@@ -128,10 +120,10 @@ impl Nights {
         directories.retain(|directory| *directory != tonight.directory && !own.contains(directory));
         let nights = directories
             .iter()
-            .flat_map(|directory| Night::read(directory, rules).map_err(&mut note));
+            .flat_map(|directory| Night::read(directory, known).map_err(&mut note));
         let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
         nights.sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
-        Self { unreadable, ..Self::compare(&nights, tonight, rules.known) }
+        Self { unreadable, ..Self::compare(&nights, tonight, known) }
     }
 
     fn compare(earlier: &[Night], tonight: &Night, known: &Known) -> Self {

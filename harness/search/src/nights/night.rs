@@ -5,12 +5,13 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::run_checks::warnings;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use serde::{Deserialize, Serialize};
 
-use super::{Column, Rules, name_of};
+use super::{Column, name_of};
 use crate::campaign::{Case, Origin, Record, Results, RunOutcome};
-use crate::known::stands_for;
+use crate::known::{Known, stands_for};
 use crate::runner::Build;
 use crate::search::{self, is_search};
 
@@ -92,16 +93,24 @@ struct Finding {
 
 impl Night {
     /// Reduces the results of the campaign in `directory`.
-    pub fn of_campaign(directory: &Path, results: &Results, rules: Rules<'_>) -> Self {
+    pub fn of_campaign(directory: &Path, results: &Results, known: &Known) -> Self {
         let mut night = Self::new(directory, &results.origins());
         for record in results.runs() {
-            let warnings = if rules.denies_warnings { &record.warnings[..] } else { &[] };
+            // A run that lacks evidence counts neither for a failure nor against it, and nor does a
+            // warning that a slow host may explain.
+            let lacks_evidence = record.outcome == RunOutcome::Undecided
+                && record.unknown_check.as_deref() != Some(warnings::NAME);
+            let counts = record.outcome != RunOutcome::Valid && !lacks_evidence;
+            let warnings =
+                Vec::from_iter(record.warnings.iter().filter(|it| counts && !it.slow_host));
             let id = id(record.plan.id());
             let runs = night.runs.entry(Workload::of(record)).or_default();
-            if matches!(record.outcome, RunOutcome::Valid | RunOutcome::Violation) {
+            if matches!(record.outcome, RunOutcome::Valid | RunOutcome::Violation)
+                || !warnings.is_empty()
+            {
                 runs.checked.insert(id);
             }
-            if record.outcome == RunOutcome::Valid && warnings.is_empty() {
+            if record.outcome == RunOutcome::Valid {
                 runs.passed.insert(id);
             }
 
@@ -111,17 +120,13 @@ impl Night {
                 seen.add_record(record, directory);
                 let logged = record.logged_crashes.iter().filter(|it| it.exit == fingerprint);
                 seen.aliases.extend(logged.map(|crash| crash.line.clone()));
-                seen.is_accepted = were_accepted && rules.known.accepts(record, fingerprint);
+                seen.is_accepted = were_accepted && known.accepts(record, fingerprint);
             }
 
-            // An unknown run counts neither for a failure nor against it, and nor does a warning
-            // that a slow host may explain.
-            let is_unknown = record.outcome == RunOutcome::Undecided;
-            for warning in warnings.iter().filter(|warning| !is_unknown && !warning.slow_host) {
+            for warning in warnings {
                 let seen = night.failures.entry(name_of(warning)).or_default();
                 if seen.add_record(record, directory) {
                     seen.warning = Some(warning.to_string());
-                    seen.command += " --deny-warnings";
                 }
             }
         }
@@ -134,9 +139,9 @@ impl Night {
         Self::of_findings(directory, search.expect("it has these fields of a summary"))
     }
 
-    pub(super) fn read(directory: &Path, rules: Rules<'_>) -> anyhow::Result<Self> {
+    pub(super) fn read(directory: &Path, known: &Known) -> anyhow::Result<Self> {
         if !is_search(directory) {
-            return Ok(Self::of_campaign(directory, &Results::read(directory)?, rules));
+            return Ok(Self::of_campaign(directory, &Results::read(directory)?, known));
         }
         let file = directory.join("search.json");
         let read = || anyhow::Ok(serde_json::from_str(&read_text(&file, RECORDED_MIB_MAX)?)?);

@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 pub use archive::{Archive, Contents, Owner, RUNS};
 pub(crate) use archive::{DATA, copy_runs};
 pub(crate) use conclusion::exit_code_number;
-pub use conclusion::{Conclusion, is_warned_by_host, may_repeat};
+pub use conclusion::may_repeat;
 pub(crate) use log::Log;
 pub use plan::{Build, RunPlan, Variant};
 pub(crate) use process::Shortcuts;

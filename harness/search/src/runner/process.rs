@@ -47,6 +47,8 @@ pub(crate) struct Shortcuts {
     pub(crate) skips_mutation_score: bool,
     /// No further rule begins after a certain violation.
     pub(crate) ends_after_violation: bool,
+    /// The run ends without watching the healed system.
+    pub(crate) skips_watch: bool,
 }
 
 /// A run that has ended.
@@ -165,6 +167,9 @@ impl RunPlan {
             arguments.push(format!("--prepared={}", prepared.display()));
             if shortcuts.skips_mutation_score {
                 arguments.push("--no-notices".into());
+            }
+            if shortcuts.skips_watch {
+                arguments.push("--no-watch".into());
             }
             if shortcuts.ends_after_violation {
                 arguments.push("--end-after-violation".into());

@@ -122,7 +122,9 @@ impl Planner for SearchPlanner<'_> {
             // Its load may be what slows the host.
             Purpose::Baseline => matches!(observe(job, run, 0.0).outcome, Outcome::Failed(_)),
             // A search with a finding fails, whatever this run would have shown.
-            Purpose::Explore(_) => !self.jobs().has_finding(),
+            Purpose::Explore(_) => {
+                !self.jobs().has_finding() && observe(job, run, 0.0).outcome != Outcome::Checked
+            }
             // Their measurements need no verdict.
             Purpose::Failover | Purpose::Effects => false,
             Purpose::Files | Purpose::Confirm => true,
@@ -132,7 +134,7 @@ impl Planner for SearchPlanner<'_> {
     fn shortcuts(&self, plan: &RunPlan) -> Shortcuts {
         let ends_after_violation =
             self.running.get(plan).is_some_and(|job| self.jobs().may_end_early(job));
-        Shortcuts { skips_mutation_score: true, ends_after_violation }
+        Shortcuts { skips_mutation_score: true, ends_after_violation, skips_watch: true }
     }
 
     fn is_done(&self) -> bool {

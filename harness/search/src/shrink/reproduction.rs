@@ -78,7 +78,7 @@ fn outages(verdict: &Judgement) -> impl Iterator<Item = &'static str> {
     let is_late = deadline_checks(verdict).any(|check| check.verdict == Verdict::Invalid);
     let certain = verdict.warnings.iter().filter(|warning| !warning.slow_host);
     let warned = certain.filter_map(|warning| match warning.kind {
-        WarningKind::WriteOutage => Some(OUTAGE),
+        WarningKind::WriteOutage | WarningKind::ExpiredWait => Some(OUTAGE),
         WarningKind::Degraded => Some(DEGRADATION),
         WarningKind::StuckReplica => Some(STUCK_REPLICA),
         _ => None,

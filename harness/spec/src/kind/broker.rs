@@ -1,7 +1,5 @@
 //! `kind: broker`
 
-use std::time::Duration;
-
 use checker::Options;
 use checker::models::Model;
 use serde_json::json;
@@ -18,7 +16,7 @@ impl Kind for Broker {
         Profile {
             keys: &["zero", "delivery"],
             writes_numbers: true,
-            quiet_time: Some(Duration::from_secs(5)),
+            quiet_time: Some(checker::history_checks::delivery::REDELIVERS_WITHIN),
             ..Profile::new(Model::Delivery, &["publish", "receive"], &[Check::Delivery])
         }
     }

@@ -225,7 +225,7 @@ impl Work {
 
     /// Returns the greatest number with which an object begins, or 0. Clients write greater ones,
     /// so that every value has one source.
-    pub(crate) fn greatest_initial(&self) -> i64 {
+    pub fn greatest_initial(&self) -> i64 {
         let mut pending = Vec::from_iter(&self.initial);
         let mut greatest = 0;
         while let Some(value) = pending.pop() {

@@ -9,7 +9,7 @@ use checker::timeline::conditions::Premise;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, StrDeserializer};
-use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use serde::de::{Deserializer, Error, MapAccess, Unexpected, Visitor};
 use serde_json::Value;
 
 use super::units::{self, Time};
@@ -46,7 +46,7 @@ fn warning_names() -> Vec<&'static str> {
     WarningKind::all().map(WarningKind::name).collect()
 }
 
-/// Whether and how to check progress: `off`, or `{ within: 8s, premise: one_voter }`.
+/// Whether and how to check progress: `8s`, `off`, or `{ within: 8s, premise: one_voter }`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
     /// Progress is not checked.
@@ -165,6 +165,7 @@ schema!(Progress, |generator| {
     let of = json_schema!({ "enum": ["operations", "writes"] });
     json_schema!({
         "anyOf": [
+            within,
             { "const": "off" },
             {
                 "type": "object",
@@ -224,14 +225,18 @@ impl<'de> Deserialize<'de> for Progress {
             type Value = Progress;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`off`, or a mapping such as { within: 8s, premise: majority }")
+                f.write_str("a duration such as 8s, `off`, or a mapping such as { within: 8s }")
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Progress, E> {
-                match text {
-                    "off" => Ok(Progress::Off),
-                    _ => Err(E::custom("expected `off`, or a mapping such as { within: 8s }")),
+                if text == "off" {
+                    return Ok(Progress::Off);
                 }
+                let time = Time::deserialize(StrDeserializer::<E>::new(text));
+                let Time(within) =
+                    time.map_err(|_| E::invalid_value(Unexpected::Str(text), &self))?;
+                let premise = Premise::default();
+                Ok(Progress::On { within: Some(within), premise, of_writes: true })
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Progress, A::Error> {
@@ -267,6 +272,7 @@ mod tests {
     fn progress_is_checked_unless_it_is_off() {
         let progress = |text: &str| serde_yaml::from_str::<Progress>(text).ok();
         assert_eq!(progress("off"), Some(Progress::Off));
+        assert_eq!(progress("8s"), progress("{ within: 8s, of: writes }"));
         assert_eq!(progress("{}"), Some(Progress::default()));
         let within = Some(Duration::from_secs(8));
         let premise = Premise::OneVoter;

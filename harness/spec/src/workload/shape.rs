@@ -319,8 +319,9 @@ pub struct Expectations {
     /// with one for each. Default 1. With 0, requested faults may have no effect either.
     #[serde(default)]
     pub faults: Option<Floors>,
-    /// The maximum time from the heal until the cluster serves operations again. Nodes may take
-    /// this long, and at least 10s, to learn of changes to eventually consistent objects.
+    /// The maximum time from the heal until every kind of operation, key and node works again.
+    /// Nodes may take this long, and at least 10s, to learn of changes to eventually consistent
+    /// objects.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovers_within: Option<Duration>,
     /// The share of its baseline that the system must reach within `recovers_within` of the final
@@ -332,7 +333,7 @@ pub struct Expectations {
     /// until the digests of all nodes agree. Clients pause while digests are compared.
     #[serde(default)]
     pub recovers_between_rules: bool,
-    /// The warnings that `--deny-warnings` ignores for this workload, as in `[no-failover]`.
+    /// The warnings that do not make a run of this workload unknown, as in `[low-rate]`.
     #[serde(default)]
     pub allow_warnings: Vec<WarningName>,
     /// How long to wait for a stalled cluster or node, whatever the other limits allow. The run
@@ -358,8 +359,8 @@ pub struct Expectations {
     /// for each operation.
     #[serde(default)]
     pub messages_per_operation: Option<f64>,
-    /// The maximum time until an operation succeeds while a majority is healthy. With `of: writes`,
-    /// reads do not count.
+    /// How long a healthy majority may accept no write, such as `10s`. In the long form, any
+    /// operation counts unless it has `of: writes`.
     #[serde(default)]
     pub progress: Progress,
     /// The maximum staleness of reads of a `register`. Without it, reads must be linearizable.

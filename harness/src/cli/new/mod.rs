@@ -78,7 +78,7 @@ From a server to a gate:
   faultline new --client http --port 8000 -- ./server --listen '{{ node.address }}:8000' \\
     --data '{{ node.data }}' --peers \"{{ peers | map(attribute='address') | join(',') }}\"
   faultline doctor system.yaml
-  faultline run gate.yaml --seed 1 --deny-warnings
+  faultline run gate.yaml --seed 1
 
 Each node has its own {{ node.address }}, directory {{ node.data }}, {{ node.number }} from 1,
 and {{ node.name }}, which is also its host name: n1, n2 and so on.

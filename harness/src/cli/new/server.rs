@@ -63,7 +63,7 @@ pub(super) fn from_command(arguments: &NewArguments, protocol: Protocol) -> Exit
     let files = written.keep().iter().map(|file| quoted(file)).collect::<Vec<_>>().join(", ");
     out!("{files} and {} written. Read the comments of each, then:", quoted(&workload));
     out!("  faultline doctor {}", quoted(&system_path));
-    out!("  faultline run {} --seed 1 --deny-warnings", quoted(&workload));
+    out!("  faultline run {} --seed 1", quoted(&workload));
     if arguments.nodes.is_none() && !has_peers {
         err!("the command lists no peers, so the gate tests one node; --nodes 3 tests a cluster");
     }

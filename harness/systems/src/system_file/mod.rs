@@ -31,6 +31,7 @@ use faultline_spec::workload::{ObjectKind, SystemSection};
 
 pub use self::clients::ClientContext;
 use self::clients::own_keys::OwnKeys;
+use self::file::LogRules;
 pub use self::file::clients::ClientSpec;
 pub use self::file::hooks::CommandHook;
 use self::file::hooks::Hook;
@@ -60,6 +61,7 @@ use self::suite::InstalledSuite;
 use super::{
     Client, HookFailure, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System,
 };
+use crate::LogRule;
 use crate::SetupError;
 use crate::http::NoResponse;
 use crate::launch::{Program, RestartPolicy};
@@ -209,6 +211,14 @@ impl System for SystemFromFile {
             return None;
         }
         Some(self.file.start_order(&self.section))
+    }
+
+    fn log_rule(&self, line: &str) -> Option<LogRule<'_>> {
+        let LogRules { allow, convict } = &self.file.logs;
+        if allow.iter().any(|pattern| pattern.matches(line)) {
+            return Some(LogRule::Allow);
+        }
+        convict.iter().find(|it| it.matches(line)).map(|it| LogRule::Convict(it.source()))
     }
 
     fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {

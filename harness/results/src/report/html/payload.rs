@@ -300,13 +300,14 @@ fn violations(run_data: &RunData, run_verdict: &Judgement, tick: u64) -> Vec<Val
     let shown = of_checks.map(|(check, violation)| {
         // Without operations, a violation has only one moment of its outage.
         let is_outage = Class::of(check) == Class::Outage && violation.operations.is_empty();
-        let outage = match violation.time {
-            Some(time) if is_outage => run_data.outage_at(time),
+        let outage = match (&violation.outage, violation.time) {
+            (Some(outage), _) => Some([outage.began, outage.time.end]),
+            (None, Some(time)) if is_outage => run_data.outage_at(time),
             _ => None,
         };
         json!({
             "check": check.name, "summary": violation.summary,
-            "time": violation.time.map(|time| time / tick),
+            "time": violation.moment().map(|time| time / tick),
             "operations": places(run_data, violation),
             "outage": outage.map(|period| period.map(|time| time / tick)),
         })

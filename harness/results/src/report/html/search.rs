@@ -32,7 +32,6 @@ pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary
         let absent = earlier.failures.iter().filter(|failure| failure.runs == 0);
         page.extend(absent.map(|failure| nights::failure(directory, failure)));
     }
-    page.extend(text::warnings(summary).map(|it| section(directory, &it)));
     if !summary.findings.is_empty() {
         page += &format!("<h2>Findings</h2>\n{}", contents(summary));
         page.extend(

@@ -79,10 +79,10 @@ fn section(
     let steps = String::from_iter(parts.iter().map(|it| explanation(it, run_data, quotes)));
 
     // A violation without operations concerns the nodes, so their logs are compared.
-    let moment = if violation.operations.is_empty() { violation.time } else { None };
+    let moment = if violation.operations.is_empty() { violation.moment() } else { None };
     let logs = moment.map_or_else(String::new, |time| logs::differences(&run_data.traces, time));
     let lines = entry.map(|entry| quotes.leading_to(entry)).unwrap_or_default();
-    let situation = violation.time.map_or_else(Default::default, |time| {
+    let situation = violation.moment().map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
         // Name the faults since the first of its operations, and at least of the last second.
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));

@@ -77,10 +77,8 @@ impl Injected for PowerlessNodes {
             None => Some(lost.loss.as_ref()?.writes),
         });
         report.effective = writes.sum::<u64>() > 0;
-        let mut warnings: Vec<_> = self.nodes.iter().filter_map(warning).collect();
-        if self.has_missed {
-            warnings.push("the power loss found no unsynced write to tear".into());
-        }
+        let warnings = self.nodes.iter().filter_map(warning).collect();
+        let note = self.has_missed.then(|| "the power loss found no unsynced write to tear".into());
         for lost in self.nodes {
             let PowerLost { node, ended, loss, .. } = &lost;
             report.effective &= is_wanted(EndedBy::Kill, &ended.status);
@@ -88,7 +86,7 @@ impl Injected for PowerlessNodes {
             let done = format!("pid {} killed ({}), {loss}", ended.pid, ended.status);
             report.bring_back(cluster, node, done, line(&lost)).await;
         }
-        report.effect().with_warnings(warnings)
+        report.effect().with_warnings(warnings).with_notes(Vec::from_iter(note))
     }
 }
 

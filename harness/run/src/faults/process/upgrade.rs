@@ -7,7 +7,7 @@ use checker::nemesis::NodeLine;
 use faultline_spec::workload::{EndedBy, Upgrade, Version};
 
 use super::report::{Report, exit_line, is_wanted};
-use crate::cluster::Ended;
+use crate::cluster::{Ended, StartError};
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
@@ -21,7 +21,7 @@ struct UpgradedNodes {
 struct Node {
     name: String,
     ended: Ended,
-    started: Result<Started, String>,
+    started: anyhow::Result<Started>,
 }
 
 /// The new process of a node.
@@ -41,12 +41,11 @@ impl Inject for Upgrade {
         for name in &names {
             let ended = cluster.terminate(name).await?;
             cluster.set_upgraded(name, self.to == Version::Next);
-            let started = match cluster.restart(name).await {
-                Ok((pid, incarnation)) => {
-                    Ok(Started { pid, incarnation, runs_next: cluster.runs_its_program(name) })
-                }
-                Err(error) => Err(format!("{error:#}")),
-            };
+            let started = cluster.restart(name).await.map(|(pid, incarnation)| Started {
+                pid,
+                incarnation,
+                runs_next: cluster.runs_its_program(name),
+            });
             nodes.push(Node { name: name.clone(), ended, started });
         }
         let verb = match self.to {
@@ -68,7 +67,7 @@ impl Node {
                 line = line.incarnation(*incarnation);
                 line = line.detail("runs_next", runs_next);
             }
-            Err(why) => line = line.error(why),
+            Err(why) => line = line.error(&format!("{why:#}")),
         }
         line
     }
@@ -97,13 +96,16 @@ impl Injected for UpgradedNodes {
                 }
                 Err(why) => {
                     report.effective = false;
+                    // The start that follows has an entry of its own.
+                    let failed = why.downcast_ref().and_then(StartError::evidence);
+                    report.nodes.extend(failed.map(|failed| node.line().did_not_start(failed)));
                     // Go back to the version that the fault tried to replace.
                     cluster.set_upgraded(&node.name, self.to == Version::Original);
                     let which = match self.to {
                         Version::Next => "next",
                         Version::Original => "original",
                     };
-                    let done = format!("{done}, the {which} version did not start ({why})");
+                    let done = format!("{done}, the {which} version did not start ({why:#})");
                     report.bring_back(cluster, &node.name, done, node.line()).await;
                 }
             }

@@ -157,7 +157,7 @@ impl<'a> Player<'a> {
         let limit = recovery_limit(self.workload);
         let end = Instant::now() + limit + Duration::from_nanos(EXTRA_WAIT);
         let has_served = timeout(limit, self.recorder.count_writes(None).reaches(3)).await.is_ok();
-        has_served && tokio::time::timeout_at(end, full.await_baseline(self.start)).await.is_ok()
+        has_served && tokio::time::timeout_at(end, full.await_baseline()).await.is_ok()
     }
 
     async fn rest(&self) {
@@ -267,6 +267,7 @@ fn options() -> Options {
         commit: None,
         fail_fast: false,
         ends_after_violation: false,
+        watches: true,
         hold: false,
         publish: Vec::new(),
         ready: None,

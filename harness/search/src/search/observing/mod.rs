@@ -16,9 +16,10 @@ use std::path::Path;
 use checker::analysis::{Judgement, Unknown};
 use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::nemesis::{FaultLine, NodeLine, Note};
-use checker::report::CheckReport;
+use checker::report::{CheckReport, WarningKind};
 use checker::run_checks::{
     commands, convergence, durable_copies, evidence, node_logs, nodes_alive, progress, recovery,
+    warnings,
 };
 use checker::verdict::{FaultReport, Verdict};
 use checker_timeline::outages::Gaps;
@@ -302,7 +303,9 @@ impl Observed<'_> {
     /// Returns the outcome of a run without a violation, and the cause if that is unknown.
     fn outcome(&self) -> (Outcome, Option<UnknownCause>) {
         let is_open = |check: &&CheckReport| {
-            let is_ignored = check.name == durable_copies::NAME || has_only_injected_status(check);
+            let is_ignored = check.name == durable_copies::NAME
+                || has_only_injected_status(check)
+                || check.name == warnings::NAME && !self.has_blind_clients();
             check.verdict != Verdict::Valid && !is_ignored
         };
         // Missing evidence decides the search. A cluster that did not recover explains the others.
@@ -336,6 +339,14 @@ impl Observed<'_> {
         let error = self.run_verdict.failures.first().map(|failure| failure.reason.as_str());
         let why = error.or(problem).unwrap_or(&check.detail);
         (Outcome::Failed(format!("no write succeeded: {why}")), None)
+    }
+
+    /// Whether a run has the only warning that keeps it from counting. The others are stalls, or
+    /// are about the workload that the search has written. A search with such clients cannot pass,
+    /// but may find a bug, so its baseline does not end it.
+    fn has_blind_clients(&self) -> bool {
+        self.job.purpose != Purpose::Baseline
+            && self.warning(WarningKind::UnknownOutcomes).is_some()
     }
 
     fn timing(&self) -> Timing {
@@ -397,7 +408,8 @@ impl Observed<'_> {
         let waits = waits.filter(|it| it.missed().is_none() && it.event()["file"].is_null());
         let heal = self.history.phase("heal");
         let end = self.history.phase("final-reads");
-        let has_passed = self.run_verdict.verdict == Verdict::Valid;
+        let mut checks = self.run_verdict.checks.iter().filter(|it| it.name != warnings::NAME);
+        let has_passed = checks.all(|check| check.verdict == Verdict::Valid);
         let last = match (heal, end) {
             (Some(heal), Some(end)) if has_passed => Some(end.time.saturating_sub(heal.time)),
             _ => None,

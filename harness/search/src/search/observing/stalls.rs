@@ -241,7 +241,7 @@ impl Observed<'_> {
         self.lines(Note::Operator).next().is_some()
     }
 
-    fn warning(&self, kind: WarningKind) -> Option<&Warning> {
+    pub(super) fn warning(&self, kind: WarningKind) -> Option<&Warning> {
         self.run_verdict.warnings.iter().find(|warning| warning.kind == kind)
     }
 

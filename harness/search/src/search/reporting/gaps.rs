@@ -82,7 +82,6 @@ pub(crate) fn gaps(subject: &Subject) -> Vec<String> {
             file.search.with.is_empty() && file.search.snapshots.is_none() && file.with.len() > 1,
             "no `search: { with: { KEY: [VALUE, …] } }`: only the default settings are tested",
         ),
-        (!file.checks_logs(), "no `logs`: a crash message is only a suspicion"),
     ];
     gaps.into_iter()
         .filter(|(applies, _)| *applies)

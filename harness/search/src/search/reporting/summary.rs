@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::report::{Warning, with_outage_signature};
+use checker::report::with_outage_signature;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 use serde::Serialize;
@@ -47,7 +47,6 @@ pub struct Summary {
     pub learned: String,
     pub findings: Vec<Finding>,
     pub suspicions: Vec<Note>,
-    pub warnings: Vec<Warning>,
     pub coverage: Vec<Coverage>,
     /// The values that clusters had, by their key in a workload.
     pub setups: BTreeMap<String, Vec<String>>,
@@ -164,13 +163,9 @@ impl Summary {
             groups.into_iter().partition(Group::is_suspicion);
         let unconfirmed = unconfirmed.into_iter().map(suspicion);
 
-        let fingerprints = groups.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
-        let mut warnings = Vec::from_iter(verdict::no_failover(state));
-        warnings
-            .extend(BTreeSet::from_iter(fingerprints).iter().filter_map(|it| known.broad_line(it)));
-
         let lacks_origin = state.headers.iter().any(|header| header.origin.is_none());
         let mut notes = if lacks_origin { vec![upgrade::NO_ORIGIN.into()] } else { Vec::new() };
+        notes.extend(verdict::no_failover(state));
         if groups.iter().any(|group| group.may_become_known(known)) {
             notes.push(NOT_MINIMIZED.into());
         }
@@ -192,7 +187,6 @@ impl Summary {
             learned: state.timing.to_string(),
             findings: findings.collect(),
             suspicions: state.suspicions.values().map(note).chain(unconfirmed).collect(),
-            warnings,
             coverage: coverage(state),
             setups: setups(state),
             not_reached: not_reached(state),

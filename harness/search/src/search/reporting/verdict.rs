@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use checker::report::Warning;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 
@@ -48,16 +47,17 @@ pub(crate) fn count_findings<'a>(groups: impl IntoIterator<Item = &'a Group>) ->
     counted(violated.len(), "finding")
 }
 
-/// Warns if no node ever took over from the leader. The other warnings of runs are about workloads,
-/// which the search has written itself.
-pub(crate) fn no_failover(state: &State) -> Option<Warning> {
+/// Says if no node ever took over from the leader, which a system need not do.
+pub(crate) fn no_failover(state: &State) -> Option<String> {
     if !state.timing.has_no_failover() {
         return None;
     }
     let failover = &state.timing.failover;
     let faults = Vec::from_iter(failover.keys().map(String::as_str)).join(", ");
-    let message = format!("no other node took over after any fault of the leader ({faults})");
-    Some(Warning::no_failover(message))
+    Some(format!(
+        "No other node took over after any fault of the leader ({faults}). To test failover, make \
+         sure that the other nodes can vote."
+    ))
 }
 
 /// Returns why a suspicion keeps the search from passing, if it does.

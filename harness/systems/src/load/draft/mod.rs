@@ -90,7 +90,7 @@ impl Draft {
         let expectations = self.expectations();
         format!(
             "\
-# A gate for releases: `faultline run FILE --seed 1 --deny-warnings`. Expected verdict: pass.
+# A gate for releases: `faultline run FILE --seed 1`. Expected verdict: pass.
 #
 # The comment above each fault names the guarantee that it tests. Delete those that your system does
 # not give. `faultline explain NAME` explains a fault or a check.

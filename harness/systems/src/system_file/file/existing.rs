@@ -131,7 +131,7 @@ impl SystemFile {
         {
             refuse("leader", no_logs);
         }
-        if !self.logs.convict.is_empty() {
+        if !self.logs.convict.is_empty() || !self.logs.allow.is_empty() {
             refuse("logs", "cannot read the logs of an existing cluster");
         }
         for (key, is_set) in

@@ -247,7 +247,11 @@ pub(crate) struct DigestRules {
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LogRules {
-    /// A line that matches one of these is reported as a violation.
+    /// The lines that the server logs on purpose, although they look like a failed assertion, a
+    /// panic or a memory error.
+    #[serde(default)]
+    pub(crate) allow: Vec<request::Pattern>,
+    /// Further lines that are violations.
     #[serde(default)]
     pub(crate) convict: Vec<request::Pattern>,
 }
@@ -443,11 +447,6 @@ impl SystemFile {
     /// Whether the file says how to add and remove members.
     pub fn changes_members(&self) -> bool {
         self.members.is_some()
-    }
-
-    /// Whether the file names log lines that are violations.
-    pub fn checks_logs(&self) -> bool {
-        !self.logs.convict.is_empty()
     }
 
     pub fn has_status(&self) -> bool {

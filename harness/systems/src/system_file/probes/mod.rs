@@ -2,7 +2,6 @@
 
 pub(super) mod invariants;
 pub(super) mod key_leaders;
-mod log_matches;
 pub(super) mod monitor;
 pub(super) mod output;
 pub(super) mod readiness;

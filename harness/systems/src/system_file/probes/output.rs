@@ -1,15 +1,14 @@
-//! What nodes print: lines that say who leads, that a node is ready, or that show a violation.
+//! What nodes print: lines that say who leads, or that a node is ready.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use checker::nemesis::{NodeLine, Note};
+use checker::nemesis::NodeLine;
 use faultline_base::recorder::{Line, Recorder};
 use tokio::sync::watch;
 
-use super::log_matches::LogMatches;
-use crate::system_file::file::request::{Pattern, Request};
+use crate::system_file::file::request::Request;
 use crate::system_file::file::{Leadership, SystemFile};
 
 /// How many lines of a node about its leadership are considered. A correct one prints few.
@@ -38,7 +37,6 @@ struct NodeOutput {
     led: Option<Led>,
     /// How many lines have said that it leads.
     leads: u64,
-    matches: LogMatches,
 }
 
 /// A line by which a node reported that it leads.
@@ -58,9 +56,6 @@ impl Output {
     pub(crate) fn printed(&self, node: &str, incarnation: u64, line: &[u8]) {
         let line = String::from_utf8_lossy(line);
         let line = line.trim_end();
-        if self.file.checks_logs() {
-            self.match_patterns(node, incarnation, line);
-        }
         if let Request::Log(pattern) = &self.file.ready_of(node).request
             && pattern.matches(line)
         {
@@ -192,18 +187,6 @@ impl Output {
         }
         let line = Line::nemesis("leader", value.into());
         self.recorder.record(Line { node: Some(node.to_string()), ..line });
-    }
-
-    /// Records a line if it shows a violation according to `logs`.
-    fn match_patterns(&self, node: &str, incarnation: u64, line: &str) {
-        let pattern = self.file.logs.convict.iter().find(|pattern| pattern.matches(line));
-        let record = |note: Note, value: NodeLine| {
-            let line = Line::note(note, value.incarnation(incarnation));
-            self.recorder.record(Line { node: Some(node.to_string()), ..line })
-        };
-        self.update(node, incarnation, |output| {
-            output.matches.read(line, pattern.map(Pattern::source), record);
-        });
     }
 }
 

@@ -119,6 +119,13 @@ impl InstalledSuite {
         uses_node.then(|| self.serving[client % self.serving.len()].clone())
     }
 
+    /// Returns the number of nodes to which drivers are pinned.
+    pub fn pinned_nodes(&self) -> usize {
+        let drivers = self.with(&[Prefix::Parallel, Prefix::Serial]);
+        let is_pinned = drivers.iter().any(|driver| self.pinned_node(driver, 0).is_some());
+        if is_pinned { self.serving.len() } else { 0 }
+    }
+
     /// Describes the suite for its check.
     pub fn outline(&self) -> Outline {
         let mut outline = Outline::default();

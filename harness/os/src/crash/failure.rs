@@ -1,0 +1,139 @@
+//! Recognises a log line that shows a bug, whether or not its process ends: a failed assertion, a
+//! panic or a memory error.
+//!
+//! A message may stand anywhere in its line, because loggers add prefixes.
+
+use std::borrow::Cow;
+
+use checker::nemesis::{EndCause, reports_memory_error};
+use checker::report::message::without_colours;
+
+use super::signature::pattern;
+
+const ASSERTION: &str = r#"(?x-u)
+    \bAssertionError\b                                          # Python, Java, Node.js
+  | (?i:\bassertion(?:\ [`'"].*['"`])?\ fail(?:ed|ure)\b)       # C, Rust, Redis, InnoDB
+  | \bAssertion\ (?u:‘.*’)\ failed
+  | \bTRAP:\ (?:failed\ Assert|FailedAssertion)\(               # PostgreSQL
+  | \]\ Check\ failed:                                          # glog
+"#;
+const PANIC: &str = r#"(?x-u)
+    \bpanicked\ at\b                                            # Rust
+  | (?:^|[\s"'\]|]) panic (?::\ |\ serving\ )                   # Go
+  | \blevel"?[=:]"?panic\b                                      # its loggers
+  | \bPANIC:\                                                   # PostgreSQL
+"#;
+const EXHAUSTION: &str = r"java\.lang\.(?:OutOfMemory|StackOverflow)Error(?-u:\b)";
+/// What `reports_memory_error` lacks: the words of libc for SIGSEGV, and a report of UBSan.
+const MEMORY_ERROR: &str = r"Segmentation fault(?-u:\b)|:[0-9]+:[0-9]+: runtime error: ";
+/// A frame of a stack trace, or its source code. The message itself is in another line.
+const FRAME: &str = r"^[ \t]+(?:at|raise|throw|except|assert)(?-u:\b)";
+
+/// A message that no correct program prints.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Failure<'a> {
+    /// What it is, such as `a failed assertion`.
+    pub what: &'static str,
+    pub cause: EndCause,
+    /// The line from the message on.
+    pub message: &'a str,
+}
+
+impl<'a> Failure<'a> {
+    /// Finds the failure in one of the [`plain_text`]'s lines.
+    pub fn of(line: &'a str) -> Option<Self> {
+        if reports_memory_error(line) {
+            return Some(Self::memory_error(line));
+        }
+        let (what, found) = if let Some(found) = pattern!(MEMORY_ERROR).find(line) {
+            return Some(Self::memory_error(&line[found.start()..]));
+        } else if let Some(found) = pattern!(PANIC).find(line) {
+            ("a panic", found)
+        } else if let Some(found) = pattern!(ASSERTION).find(line) {
+            ("a failed assertion", found)
+        } else {
+            ("an exhausted heap or stack", pattern!(EXHAUSTION).find(line)?)
+        };
+        let message = line[found.start()..].trim_start_matches(|it: char| !it.is_alphabetic());
+        let is_frame = pattern!(FRAME).is_match(line);
+        if is_frame { None } else { Some(Self { what, cause: EndCause::Panic, message }) }
+    }
+
+    fn memory_error(message: &'a str) -> Self {
+        Self { what: "a memory error", cause: EndCause::MemoryError, message }
+    }
+}
+
+/// Returns a line without its colours, and without the escapes of JSON. A record in JSON may hold
+/// a whole stack trace, so the result may have several lines.
+pub fn plain_text(line: &str) -> Cow<'_, str> {
+    if !line.contains(['\\', '\x1b']) {
+        return line.into();
+    }
+    let escapes = [(r"\n", "\n"), (r"\t", "\t"), (r#"\""#, "\""), (r"\u001b", "\x1b")];
+    let unescaped =
+        escapes.iter().fold(line.to_string(), |text, (from, to)| text.replace(from, to));
+    without_colours(&unescaped).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn what(line: &str) -> Option<&'static str> {
+        plain_text(line).lines().find_map(Failure::of).map(|failure| failure.what)
+    }
+
+    #[test]
+    fn colours_json_and_a_prefix_hide_no_message() {
+        for (message, expected) in [
+            ("AssertionError: the log has a gap", "a failed assertion"),
+            ("java.lang.AssertionError", "a failed assertion"),
+            ("AssertionError [ERR_ASSERTION]: no vote", "a failed assertion"),
+            ("kv: log.c:7: append: Assertion `n > 0' failed.", "a failed assertion"),
+            ("Assertion failed: n > 0 (log.c: append: 7)", "a failed assertion"),
+            ("=== ASSERTION FAILED ===", "a failed assertion"),
+            ("F0101 12:00:01.1 7 log.cc:7] Check failed: ok", "a failed assertion"),
+            ("thread 'worker' panicked at src/log.rs:7:9:", "a panic"),
+            ("panic: no vote", "a panic"),
+            ("http: panic serving 10.0.0.1:7: no vote", "a panic"),
+            ("PANIC:  could not locate a valid checkpoint record", "a panic"),
+            ("java.lang.OutOfMemoryError: Java heap space", "an exhausted heap or stack"),
+            ("terminated by signal 11: Segmentation fault", "a memory error"),
+            ("free(): invalid pointer", "a memory error"),
+            ("munmap_chunk(): invalid pointer", "a memory error"),
+            ("corrupted double-linked list (not small)", "a memory error"),
+            (
+                "Fatal glibc error: malloc assertion failure in sysmalloc: (old_top",
+                "a memory error",
+            ),
+            ("Fatal glibc error: malloc.c:2599 (sysmalloc): assertion failed: (", "a memory error"),
+            ("kv: malloc.c:2379: sysmalloc: Assertion `(old_top)' failed.", "a memory error"),
+            ("==7==ERROR: AddressSanitizer: heap-use-after-free", "a memory error"),
+        ] {
+            let coloured = format!("\x1b[1;35m{}", message.replacen(':', "\x1b[0m:", 1));
+            let record = serde_json::json!({ "stack": format!("in main\n{coloured}\n") });
+            for line in [message.into(), format!("12:00:01 [n1] {message}"), record.to_string()] {
+                assert_eq!(what(&line), Some(expected), "{line}");
+            }
+            assert_eq!(what(&coloured), Some(expected), "{coloured}");
+        }
+    }
+
+    #[test]
+    fn ordinary_lines_are_no_failure() {
+        for line in [
+            "assertions: on",
+            "handling SIGSEGV",
+            "restart_on_panic: true",
+            "args: -XX:+HeapDumpOnOutOfMemoryError -XX:OnOutOfMemoryError=kill",
+            "malloc(): Cannot allocate memory",
+            "Warning: result_free(): supplied resource is closed",
+            "[WARN] agent: health check failed: connection refused",
+            "ConnectionError: the peer is gone",
+            "    raise AssertionError('the message follows')",
+        ] {
+            assert_eq!(what(line), None, "{line}");
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! Asks the healed system, on purpose, for all that has worked before.
+//!
+//! For example, one key of fifty rejects every write after a restart. The random clients may never
+//! write it again. So after the final reads, new clients send each kind of operation, a write of
+//! each written key, and to each node what it should serve. They repeat each until the limit.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use checker::history::operation_kind;
+use checker::timeline::final_requests::{FinalRequests, Place, Unserved};
+use faultline_base::recorder::{Line, Recorder};
+use faultline_spec::plan::{Action, Operation};
+use faultline_spec::workload::Workload;
+use faultline_systems::Outcome;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use super::drain::CLIENTS_MAX;
+use super::driver::CONNECT_LIMIT;
+use super::pool::ClientPool;
+use super::runner::ClientProcess;
+use super::worked::Examples;
+
+/// The pause before a request is repeated.
+const PAUSE: Duration = Duration::from_millis(100);
+/// So many requests are worth another client, whose adapter may take long to start.
+const REQUESTS_PER_CLIENT: usize = 20;
+/// The values of writes begin this far above the initial ones, beyond all that clients have
+/// written. They still fit into a column of 32 bits.
+const VALUE_OFFSET: i64 = 1_000_000_000;
+
+/// A node that should serve at the end of a run.
+pub(crate) struct ServingNode {
+    pub(crate) name: String,
+    pub(crate) incarnation: u64,
+    /// The kinds of operations that it must serve itself.
+    pub(crate) kinds: Vec<String>,
+}
+
+struct Request {
+    operation: Operation,
+    place: Place,
+}
+
+/// What the clients of the final requests share.
+struct Requests {
+    recorder: Arc<Recorder>,
+    limit: Duration,
+    /// The nodes that may be asked.
+    nodes: Vec<String>,
+    keys: Vec<String>,
+    /// A unique index may refuse a value that an earlier attempt has written.
+    next_value: AtomicI64,
+    /// The requests that any node may serve.
+    waiting: Mutex<VecDeque<Request>>,
+    result: Mutex<FinalRequests>,
+}
+
+impl ClientPool {
+    /// Sends the final requests, and records what became of them. The likeliest leader comes first
+    /// in `nodes`.
+    pub(crate) async fn request_what_worked(
+        &self,
+        workload: &Workload,
+        nodes: &[ServingNode],
+        limit: Duration,
+    ) {
+        let examples = self.worked.examples(workload);
+        let of_any_node = of_any_node(&examples);
+        if of_any_node.is_empty() || nodes.is_empty() {
+            return;
+        }
+        let clients = of_any_node.len().div_ceil(REQUESTS_PER_CLIENT);
+        let clients = clients.min(CLIENTS_MAX).min(workload.clients.count as usize);
+        let requests = Arc::new(Requests {
+            recorder: self.recorder.clone(),
+            limit,
+            nodes: nodes.iter().map(|node| node.name.clone()).collect(),
+            keys: examples.writes.keys().cloned().collect(),
+            next_value: AtomicI64::new(workload.workload.greatest_initial() + VALUE_OFFSET),
+            waiting: Mutex::new(of_any_node),
+            result: Mutex::default(),
+        });
+
+        let mut tasks = JoinSet::new();
+        for index in 0..clients {
+            tasks.spawn(requests.clone().take_turns(ClientProcess::new(self, index, workload, 0)));
+        }
+        tasks.join_all().await;
+
+        // If no node serves something, that says nothing about each of them.
+        if requests.result().unserved.is_empty() {
+            let mut tasks = JoinSet::new();
+            for (index, node) in nodes.iter().enumerate().filter(|(_, it)| !it.kinds.is_empty()) {
+                let client = ClientProcess::new(self, index, workload, 0);
+                tasks.spawn(requests.clone().ask_node(client, of_node(node, &examples)));
+            }
+            tasks.join_all().await;
+        }
+        let value = json!(*requests.result());
+        self.recorder.record(Line::nemesis(FinalRequests::F, value));
+    }
+}
+
+fn of_any_node(examples: &Examples) -> VecDeque<Request> {
+    let of_keys = examples.writes.iter().map(|(key, write)| Request {
+        operation: write.clone(),
+        place: Place::Key { key: key.clone() },
+    });
+    let of_kinds = examples.kinds.values().cloned();
+    of_kinds.map(|operation| Request { operation, place: Place::Anywhere }).chain(of_keys).collect()
+}
+
+fn of_node(node: &ServingNode, examples: &Examples) -> Vec<Request> {
+    let place = Place::Node { node: node.name.clone(), incarnation: node.incarnation };
+    let owed = node.kinds.iter().filter_map(|kind| examples.kinds.get(kind.as_str()));
+    owed.map(|operation| Request { operation: operation.clone(), place: place.clone() }).collect()
+}
+
+impl Requests {
+    /// Works through the waiting requests. One that is never served decides the verdict, so the
+    /// others are dropped then.
+    async fn take_turns(self: Arc<Self>, mut client: ClientProcess) {
+        let mut nodes = self.nodes.clone();
+        while let Some(request) = self.next() {
+            if !self.repeat(&mut client, &mut nodes, request).await {
+                self.waiting.lock().expect("no client panics").clear();
+            }
+        }
+    }
+
+    async fn ask_node(self: Arc<Self>, mut client: ClientProcess, requests: Vec<Request>) {
+        for request in requests {
+            let Place::Node { node, .. } = &request.place else { continue };
+            if !self.repeat(&mut client, &mut [node.clone()], request).await {
+                return;
+            }
+        }
+    }
+
+    /// Sends a request to each node in turn until one serves it, and leaves that one first. Gives
+    /// up when all have failed once more after the limit. Returns whether it was served.
+    async fn repeat(
+        &self,
+        client: &mut ClientProcess,
+        nodes: &mut [String],
+        request: Request,
+    ) -> bool {
+        // The time in which an adapter starts is not the system's.
+        client.turn_to(Some(&nodes[0]));
+        let _ = tokio::time::timeout(CONNECT_LIMIT, client.connect_to_target()).await;
+
+        let from = self.recorder.now();
+        let deadline = self.recorder.slow.deadline(self.limit);
+        let mut errors = BTreeMap::<String, u64>::new();
+        for round in 0.. {
+            let is_last = deadline.has_passed();
+            for _ in 0..nodes.len() {
+                let outcome = self.attempt(client, &nodes[0], &request, round).await;
+                if outcome.is_served() {
+                    self.result().served += 1;
+                    return true;
+                }
+                *errors.entry(outcome.error.unwrap_or_default()).or_default() += 1;
+                nodes.rotate_left(1);
+            }
+            if is_last {
+                break;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        self.result().unserved.push(self.unserved(request, from, errors));
+        false
+    }
+
+    async fn attempt(
+        &self,
+        client: &mut ClientProcess,
+        node: &str,
+        request: &Request,
+        round: usize,
+    ) -> Outcome {
+        let mut operation = request.operation.clone();
+        // One key that fails must not stand for a whole kind or node.
+        let is_about_key = matches!(request.place, Place::Key { .. });
+        if !is_about_key && round > 0 && operation.key.is_some() && !self.keys.is_empty() {
+            operation.key = Some(self.keys[round % self.keys.len()].clone());
+        }
+        let value = self.next_value.fetch_add(1, Ordering::Relaxed);
+        if let Some((_, written)) = operation.written_mut() {
+            *written = value;
+        }
+        client.turn_to(Some(node));
+        if let Action::Cas { new, .. } = &mut operation.action {
+            *new = value;
+            // Even a read-only key refuses a wrong value, so learn the right one.
+            let action = Action::Read { missing: Value::Null };
+            client.attempt_unrecorded(Operation { key: operation.key.clone(), action }).await;
+        }
+        client.attempt_unrecorded(operation).await
+    }
+
+    fn unserved(
+        &self,
+        request: Request,
+        from: Duration,
+        errors: BTreeMap<String, u64>,
+    ) -> Unserved {
+        let attempts = errors.values().sum();
+        let commonest = errors.into_iter().max_by_key(|(_, count)| *count);
+        Unserved {
+            kind: operation_kind(request.operation.f(), &request.operation.value()).into(),
+            place: request.place,
+            from: from.as_nanos() as u64,
+            to: self.recorder.now().as_nanos() as u64,
+            attempts,
+            error: commonest.map(|(error, _)| error).unwrap_or_default(),
+        }
+    }
+
+    fn next(&self) -> Option<Request> {
+        self.waiting.lock().expect("no client panics").pop_front()
+    }
+
+    fn result(&self) -> std::sync::MutexGuard<'_, FinalRequests> {
+        self.result.lock().expect("no client panics")
+    }
+}

@@ -267,7 +267,7 @@ mod tests {
             let history = recorded(&events);
             check(&history, &Host::of(&history, Some(75_000_000))).unwrap().verdict
         };
-        assert_eq!(checked(80), Verdict::Unknown);
+        assert_eq!(checked(900), Verdict::Unknown);
         assert_eq!(checked(1), Verdict::Invalid);
     }
 }

@@ -181,8 +181,11 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
     (faults_effective::NAME, "Each fault had a measurable effect."),
     (
         evidence::NAME,
-        "The system served at the end, its disks held its state, and its responses were \
-         understood. Listed only if not.",
+        "The system's disks held its state, and its responses were understood. Listed only if not.",
+    ),
+    (
+        checker::run_checks::warnings::NAME,
+        "The run has no warning but those in `expect.allow_warnings`. Listed only if it has.",
     ),
     (final_reads::NAME, "Every object was read after the last fault had healed."),
     (
@@ -444,7 +447,7 @@ mod tests {
         for kind in WarningKind::current() {
             let found = lookup(kind.name(), &entries);
             let is_explained =
-                |(title, it): &(_, Entry)| *title == "Warnings" && it.text.len() > 10;
+                |(title, it): &(_, Entry)| *title == "Warnings and notes" && it.text.len() > 10;
             assert!(found.iter().any(is_explained), "{kind:?} needs a doc comment");
         }
     }

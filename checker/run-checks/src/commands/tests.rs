@@ -290,13 +290,6 @@ fn failures_are_counted_by_error_and_those_in_incidents_can_be_allowed() {
 }
 
 #[test]
-fn node_without_a_client_is_a_warning() {
-    let run = |driver| json!(["heal", ["serving", { "nodes": ["n1", "n2"] }], driver]);
-    assert_eq!(warnings_of_pass(&json!({}), run(json!({ "target": "n1" }))), "untested-node");
-    assert_eq!(warnings_of_pass(&json!({}), run(json!({}))), "");
-}
-
-#[test]
 fn only_driver_that_requests_faults_must_succeed_in_its_last_execution() {
     let [ok, tolerated] =
         ["ok", "excused"].map(|end| json!({ "requested_fault": true, "end": end }));

@@ -118,17 +118,6 @@ fn skipped_events_and_withheld_and_late_faults_are_reported() {
 }
 
 #[test]
-fn warnings_are_reported_once_and_change_no_verdict() {
-    let mut history = [kill("f1", 1, true), kill("f2", 2, true)].concat();
-    for end in [2, 5] {
-        history[end].value["warnings"] = serde_json::json!(["n1 was back"]);
-    }
-    let report = check(&of_nemesis(history), &[]);
-    assert_eq!(report.verdict, Verdict::Valid);
-    assert!(report.detail.ends_with("healed; WARNING (f1, f2): n1 was back"), "{report:?}");
-}
-
-#[test]
 fn fault_whose_nodes_restarted_early_ends_then_except_for_time_limits() {
     for (over, ended) in [(5, 5), (1, 2), (10, 9)] {
         let mut history = kill("f1", 1, true);

@@ -98,9 +98,8 @@ fn node_that_refuses_its_own_data_is_a_violation() {
     };
     assert!(checked(1_000).contains("the host was slow"), "{}", checked(1_000));
     assert!(checked(70).ends_with("2.000 s after its restart, and may need longer"));
-    // Its data was taken away, or the next version had changed it.
+    // Its data was taken away.
     assert_eq!(check(vec![end("restart", r#","aside":"data/x""#)]).verdict, Verdict::Valid);
-    assert_eq!(check(vec![end("end-upgrade", "")]).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -212,9 +211,23 @@ fn not_ready(lines: &[(u64, &str)], running: bool) -> CheckReport {
 #[test]
 fn host_is_blamed_only_if_it_was_slow_for_most_of_the_wait() {
     let is_blamed = |seconds: u64| {
-        let noises: Vec<_> = (0..seconds).map(|second| noise(second, 80, 1)).collect();
+        let noises: Vec<_> = (0..seconds).map(|second| noise(second, 900, 1)).collect();
         let lines: Vec<_> = noises.iter().map(|(time, line)| (*time, line.as_str())).collect();
         not_ready(&lines, true).detail.contains("the host was slow")
     };
     assert!(is_blamed(6) && !is_blamed(1));
+}
+
+#[test]
+fn release_that_does_not_start_is_unknown_if_it_refuses_and_a_violation_if_it_crashes() {
+    let check = |status: &str| {
+        let failure = format!(r#"{{"status":"{status}","log":["format 2 is too new"]}}"#);
+        let value = format!(r#"{{"nodes":[{{"node":"n2","did_not_start":{failure}}}]}}"#);
+        check(vec![Event { stage: Some(Stage::End), ..nemesis("end-upgrade", &value) }])
+    };
+    let refused = check("exit status: 1");
+    assert_eq!(refused.verdict, Verdict::Unknown, "{refused:?}");
+    assert!(refused.detail.contains("format 2 is too new"), "{refused:?}");
+    let crashed = check("signal: 11 (SIGSEGV)");
+    assert_eq!(crashed.verdict, Verdict::Invalid, "{crashed:?}");
 }

@@ -101,6 +101,11 @@ impl<'a> Stalls<'a> {
         self.time_with(stall, 0, Roles::may_be_tried)
     }
 
+    /// Whether a healthy node led for most of a stall, and no client tried it.
+    pub(crate) fn leaves_out_leader(&self, stall: &Stall<'_>) -> bool {
+        2 * self.time_with(stall, 0, Roles::leave_out_leader) > stall.gap.length()
+    }
+
     /// Returns an exemption if the time that counts of a stall is within its stretched limit.
     pub(crate) fn exemption(
         &self,
@@ -195,13 +200,17 @@ impl Roles<'_> {
             || tried.has_all(&self.candidates, time)
     }
 
-    /// Whether nothing shows that clients asked the wrong nodes. They did if they left out a leader
-    /// that may serve, and a fault between them and that leader is no failure of the system.
+    /// Whether clients did not just wait for nodes that a fault touches. A fault between them and
+    /// the leader is no failure of the system either.
     fn may_be_tried(&self, tried: &Tried<'_>, time: u64) -> bool {
-        let has_no_leader = self.leaders.is_disjoint(&self.candidates);
         let may_lead = if self.leaders.is_empty() { &self.candidates } else { &self.leaders };
-        let is_out_of_reach = !may_lead.is_disjoint(&self.out_of_reach);
-        !is_out_of_reach && (has_no_leader || self.are_tried(tried, time))
+        let has_tried_healthy_node = self.candidates.iter().any(|it| tried.has(Some(it), time));
+        may_lead.is_disjoint(&self.out_of_reach)
+            && (has_tried_healthy_node || !self.leave_out_leader(tried, time))
+    }
+
+    fn leave_out_leader(&self, tried: &Tried<'_>, time: u64) -> bool {
+        !self.leaders.is_disjoint(&self.candidates) && !self.are_tried(tried, time)
     }
 }
 

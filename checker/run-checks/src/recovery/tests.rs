@@ -238,11 +238,11 @@ fn slow_host_makes_a_late_recovery_unknown() {
         super::check(&history, within, &Demands::default(), &Host::of(&history, Some(75_000_000)))
     };
     for success in ["0 ok read 1", "0 info read null"] {
-        let exempt = checked(success, 80, 2_100);
+        let exempt = checked(success, 900, 2_100);
         assert_eq!(exempt.verdict, Verdict::Unknown, "{exempt:?}");
         assert!(exempt.detail.contains("the host was slow, which cost 900"), "{}", exempt.detail);
         // Too late even for the stretched limit, or no slow second at all.
-        assert_eq!(checked(success, 80, 2_099).verdict, Verdict::Invalid);
+        assert_eq!(checked(success, 900, 2_099).verdict, Verdict::Invalid);
         assert_eq!(checked(success, 70, 2_100).verdict, Verdict::Invalid);
     }
     assert_eq!(checked("0 ok read 1", 80, 3_000).verdict, Verdict::Valid);

@@ -21,7 +21,7 @@ fn few_early_failures_do_not_count_for_more_because_the_clients_starved_later() 
         options.success_share_min = success_share_min;
         availability::check(&history(&lines), &options).verdict
     };
-    let verdicts = [verdict(3, 2), verdict(80, 2), verdict(80, 10)];
+    let verdicts = [verdict(3, 2), verdict(900, 2), verdict(900, 10)];
     assert_eq!(verdicts, [Verdict::Invalid, Verdict::Unknown, Verdict::Invalid]);
 }
 

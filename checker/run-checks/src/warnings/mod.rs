@@ -270,11 +270,10 @@ mod tests {
 
     #[test]
     fn every_kind_of_warning_has_a_row() {
-        // Only searches and campaigns give these.
-        let others = [Kind::Suspicion, Kind::BroadKnownLine];
-        for kind in Kind::all().filter(|kind| !others.contains(kind)) {
-            let has_row = WARNINGS.iter().any(|row| row.kind == kind);
-            assert!(has_row, "{kind:?} needs a row in `WARNINGS` of {}", file!());
+        // Only searches give a suspicion.
+        for kind in Kind::current().filter(|kind| *kind != Kind::Suspicion) {
+            let has_row = WARNINGS.iter().chain(NOTES).any(|row| row.kind == kind);
+            assert!(has_row, "{kind:?} needs a row in `WARNINGS` or `NOTES` of {}", file!());
         }
     }
 }

@@ -103,10 +103,12 @@ fn stall(run: &Run<'_>, host: &Host, selection: Selection<'_>, limit: u64) -> Op
         suspected > limit && stalls.exemption(host, stall, suspected, limit).is_none()
     })?;
     let is_of_writes = matches!(selection, Selection::Writes(_));
-    Some(describe(
-        if is_of_writes { "no write was accepted" } else { "nothing succeeded" },
-        &longest,
-    ))
+    let what = if is_of_writes { "no write was accepted" } else { "nothing succeeded" };
+    let mut message = describe(what, &longest);
+    if stalls.leaves_out_leader(&longest) {
+        message += "; no client tried the leader, which a higher `clients.count` would change";
+    }
+    Some(message)
 }
 
 fn describe(what: &str, stall: &Stall<'_>) -> String {

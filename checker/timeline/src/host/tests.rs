@@ -10,16 +10,16 @@ fn host(noises: &[(u64, String)], bound: Option<u64>) -> Host {
 const SECOND: u64 = 1_000_000_000;
 
 #[test]
-fn stall_stretches_a_deadline_and_only_a_standstill_stops_it() {
+fn stall_costs_as_long_as_a_thread_waited() {
     let noises = [noise(0, 3, 2), noise(1, 80, 2), noise(2, 3, 90), noise(3, 3, 1_500)];
     let lost = |bound, second| {
         host(&noises, bound).slow(second * SECOND, (second + 1) * SECOND) / 1_000_000
     };
-    assert_eq!([0, 1, 2, 3].map(|second| lost(Some(75_000_000), second)), [0, 900, 900, 1_000]);
+    assert_eq!([0, 1, 2, 3].map(|second| lost(Some(75_000_000), second)), [0, 80, 90, 1_000]);
     assert_eq!([lost(Some(85_000_000), 1), lost(None, 3)], [0, 0]);
     let is_exempt =
         |limit| host(&noises, Some(75_000_000)).exemption(0, 4 * SECOND, limit).is_some();
-    assert!(is_exempt(1_200_000_000) && !is_exempt(1_199_999_999));
+    assert!(is_exempt(2_830_000_000) && !is_exempt(2_829_999_999));
 }
 
 #[test]

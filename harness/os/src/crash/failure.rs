@@ -12,7 +12,7 @@ use super::signature::pattern;
 
 const ASSERTION: &str = r#"(?x-u)
     \bAssertionError\b                                          # Python, Java, Node.js
-  | (?i:\bassertion(?:\ [`'"].*['"`])?\ fail(?:ed|ure)\b)       # C, Rust, Redis, InnoDB
+  | (?i:\bassertion(?:\ [`'"](?u:.*)['"`])?\ fail(?:ed|ure)\b)       # C, Rust, Redis, InnoDB
   | \bAssertion\ (?u:‘.*’)\ failed
   | \bTRAP:\ (?:failed\ Assert|FailedAssertion)\(               # PostgreSQL
   | \]\ Check\ failed:                                          # glog

@@ -125,6 +125,12 @@ pub(super) fn follow_output(
         let watches = watches.clone();
         let recorder = recorder.cloned();
         std::thread::Builder::new().name("log".into()).spawn(move || {
+            // A line that nobody reads may be the violation, so such a run must not pass.
+            let _unread = scopeguard::guard_on_unwind((), |()| {
+                if let Some(recorder) = &recorder {
+                    recorder.record_problem(&format!("the log of {node} was not read to its end"));
+                }
+            });
             let mut matches = LogMatches::default();
             let mut record = |note: Note, value: NodeLine| {
                 let line = Line::note(note, value.incarnation(incarnation));

@@ -55,6 +55,9 @@ pub struct Options {
     pub schedule: Option<Schedule>,
     /// The directory in which runs share prepared clusters. Without it, each forms its own.
     pub prepared: Option<PathBuf>,
+    /// What the oracle makes a simulated cluster do wrong.
+    #[cfg(test)]
+    pub(super) flaws: Option<super::oracle::whole_runs::Flaws>,
 }
 
 impl Options {

@@ -346,7 +346,12 @@ impl Surroundings {
             directory_entries: directory_entries(workload),
         })?);
         let links = system.links();
-        Ok(Self { system: system.clone(), links, platform: Platform::Simulation(system) })
+        let platform = Platform::Simulation(system.clone());
+        #[cfg(test)]
+        if let Some(flaws) = &options.flaws {
+            return Ok(Self { system: flaws.give_to(system, recorder), links, platform });
+        }
+        Ok(Self { system, links, platform })
     }
 }
 

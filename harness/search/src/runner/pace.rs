@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn run_with_a_write_outage_is_not_repeated() {
-        let mut run = attempt(Some("operations"), false);
+        let mut run = attempt(Some("warnings"), false);
         let outage = json!([{ "name": "write-outage", "message": "", "advice": "" }]);
         run.result.as_mut().unwrap().run_verdict.warnings = serde_json::from_value(outage).unwrap();
         assert_eq!(seen(vec![run]).exit_code, ExitCode::Undecided);

@@ -278,7 +278,7 @@ mod tests {
         let premise = Premise::OneVoter;
         let written = "{ within: 8s, of: writes, premise: one_voter }";
         assert_eq!(progress(written), Some(Progress::On { within, premise, of_writes: true }));
-        for wrong in ["on", "8s", "{ witin: 8s }", "{ premise: all }"] {
+        for wrong in ["on", "8", "{ witin: 8s }", "{ premise: all }"] {
             assert_eq!(progress(wrong), None, "{wrong}");
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! A random `script` says when a model `server` hangs, refuses or is slow. `play` runs the real
 //! clients, recorder and checker against it, and `truth` derives the right results from the script.
-//! Each script is played a second time with one change, such as a slow host.
+//! Each script is played a second time with one change, such as a slow host. `whole_runs` does
+//! the same for the exit code, with the real faults and phases.
 //!
 //! `FAULTLINE_CASES=<n>` sets the number of seeds, and `FAULTLINE_SIM_SEED=<n>` the first one.
 
@@ -11,6 +12,7 @@ mod play;
 mod script;
 mod server;
 mod truth;
+pub(super) mod whole_runs;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -103,7 +105,7 @@ impl Findings {
             self.fail(script, &format!("{grade:?} instead of {right:?}"));
         }
         let is_excused = Warning::are_due_to_host(&played.verdict.warnings)
-            && played.verdict.verdict == Verdict::Valid;
+            && of_checks(&played.verdict) == Grade::Pass;
         if is_excused && *right.start() > Grade::Pass && !oracle.host_may_explain() {
             self.fail(script, "a slow host was blamed for what it cannot explain");
         }
@@ -147,9 +149,15 @@ fn of_goal(script: &Script, played: &Played) -> Grade {
     }
 }
 
-/// Returns the result under `--deny-warnings`, apart from the warnings about the workload.
+/// Returns the result, apart from the warnings about the workload.
 fn of_whole_run(verdict: &Judgement) -> Grade {
-    of_verdict(verdict.verdict).max(doubt_if(verdict.warnings.iter().any(|it| it.is_outage())))
+    of_checks(verdict).max(doubt_if(verdict.warnings.iter().any(|it| it.is_outage())))
+}
+
+/// Returns the result without any warnings.
+fn of_checks(verdict: &Judgement) -> Grade {
+    let checks = verdict.checks.iter().filter(|it| it.name != checker::run_checks::warnings::NAME);
+    checks.map(|it| of_verdict(it.verdict)).max().unwrap_or(Grade::Pass)
 }
 
 fn of_verdict(verdict: Verdict) -> Grade {

@@ -12,7 +12,6 @@ use checker::history::Stage;
 use checker::nemesis::{NodeLine, Note};
 use checker::timeline::baseline::{EXTRA_WAIT, Throughput};
 use checker::timeline::host;
-use checker::timeline::service::Leaders;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_os::processes::Programs;
 use faultline_spec::workload::Workload;
@@ -24,13 +23,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::script::{Cluster, Fault, Goal, Millis, Script};
 use super::server::{Log, Server};
-use crate::clients::{ClientPool, Rest, Router};
+use crate::clients::{ClientPool, Rest, Router, ServingNode};
 use crate::faults::FullRecovery;
 use crate::observer::Observer;
 use crate::run::Options;
 use crate::run::baseline::end_of_wait;
 use crate::run::description::{demands, is_routed, plan};
 use crate::run::limits::{FINAL_READS_LIMIT, recovery_limit, slow_host_limit, unreadable_key_wait};
+use crate::run::readiness::leaders;
 use crate::run::test_bed::phase;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -125,6 +125,8 @@ impl<'a> Player<'a> {
         let since_heal = self.start.elapsed().saturating_sub(workload.duration);
         let limit = FINAL_READS_LIMIT + unreadable_key_wait(workload).saturating_sub(since_heal);
         pool.finish(workload, None, limit, &CancellationToken::new()).await;
+        self.send_final_requests().await;
+
         sleep(Duration::from_millis(script.epilogue)).await;
         recorder.record(Line::nemesis("phase", json!({ "phase": "end", "interrupted": false })));
         next_rule
@@ -198,8 +200,7 @@ impl<'a> Player<'a> {
 
     /// Records the nodes that do not come to serve as they should.
     async fn await_responses(&self) {
-        let has_leader = matches!(self.script.cluster, Cluster::Led { .. });
-        let leaders = if has_leader { Leaders::One } else { Leaders::None };
+        let leaders = leaders(self.workload);
         let deadline = Instant::now() + FINAL_READS_LIMIT;
         for node in self.script.nodes() {
             while self.recorder.shortfall(node, leaders, Duration::from_secs(2)).is_some() {
@@ -212,6 +213,19 @@ impl<'a> Player<'a> {
                 sleep(POLL_INTERVAL).await;
             }
         }
+    }
+
+    async fn send_final_requests(&self) {
+        let Self { workload, recorder, .. } = self;
+        if recorder.served("heal").len() < 2 {
+            return;
+        }
+        let nodes = Vec::from_iter(self.script.nodes().iter().map(|node| ServingNode {
+            name: node.to_string(),
+            incarnation: 1,
+            kinds: recorder.owed_kinds(node, leaders(workload)),
+        }));
+        self.pool.request_what_worked(workload, &nodes, recovery_limit(workload)).await;
     }
 
     /// Records a measurement of the host each second, for ever.
@@ -256,7 +270,7 @@ fn write_plan(workload: &Workload, directory: &Path) {
     std::fs::write(directory.join("run.json"), json!(plan).to_string()).unwrap();
 }
 
-fn options() -> Options {
+pub(super) fn options() -> Options {
     Options {
         out: Default::default(),
         programs: Programs::none(),
@@ -279,5 +293,6 @@ fn options() -> Options {
         simulated: true,
         schedule: None,
         prepared: None,
+        flaws: None,
     }
 }

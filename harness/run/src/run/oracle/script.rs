@@ -133,7 +133,7 @@ impl Script {
     fn draw(seed: u64, random: &mut Random) -> Self {
         let goal = Goal::random(random);
         let limit = match goal {
-            Goal::WriteOutage => 5_000,
+            Goal::WriteOutage => 10_000,
             Goal::Progress(_) | Goal::GapMax(_) | Goal::RecoveryMax => {
                 between(random, 1_500..4_000)
             }
@@ -402,10 +402,10 @@ impl Trouble {
     }
 }
 
-fn between(random: &mut Random, range: Range<u64>) -> u64 {
+pub(super) fn between(random: &mut Random, range: Range<u64>) -> u64 {
     range.start + random.below(range.end - range.start)
 }
 
-fn one_of<T: Copy>(random: &mut Random, items: &[T]) -> T {
+pub(super) fn one_of<T: Copy>(random: &mut Random, items: &[T]) -> T {
     *random.pick(items).unwrap()
 }

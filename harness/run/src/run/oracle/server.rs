@@ -234,6 +234,6 @@ impl System for Server {
     }
 }
 
-fn kind_of(operation: &Operation) -> Kinds {
+pub(super) fn kind_of(operation: &Operation) -> Kinds {
     if matches!(operation.action, Action::Write(_)) { Kinds::Writes } else { Kinds::Reads }
 }

@@ -99,7 +99,11 @@ fn invalid_value_is_reported_with_position() {
     );
     expects("staleness: {}", "22:14: no limit is set: write `staleness: { time: 2s }`");
     expects("staleness: { time: 2s }", "22:14: this limit needs `bounded-staleness` in `checks`");
-    expects("progress: on", "22:13: expected `off`, or a mapping such as { within: 8s }");
+    expects(
+        "progress: on",
+        "22:13: invalid value: string \"on\", expected a duration such as 8s, `off`, or a mapping \
+         such as { within: 8s }",
+    );
     expects(
         "progress: { witin: 8s }",
         "22:15: unknown key `witin` in `progress`; did you mean `within`?",

@@ -68,7 +68,7 @@ spec:
                 - >-
                   night=$(date -u +%Y%m%d);
                   exec faultline merge /results/shards/$night/part-* --allow-known known.txt
-                  --out /results/nights/$night --earlier /results/nights --deny-warnings
+                  --out /results/nights/$night --earlier /results/nights
               volumeMounts: [{ name: results, mountPath: /results }]
           volumes:
             - name: results

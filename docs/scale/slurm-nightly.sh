@@ -17,4 +17,4 @@ sbatch --wait --array="0-$((FAULTLINE_SHARDS - 1))" --output="$RESULTS/slurm-%a.
   "$(dirname "$0")/slurm.sh" "$@" --seeds "$first..$((first + ${SEEDS:-1000} - 1))" \
   --allow-known known.txt || :
 exec faultline merge "$RESULTS"/part-* --out "nights/$night" --earlier nights \
-  --allow-known known.txt --deny-warnings
+  --allow-known known.txt

@@ -8,4 +8,3 @@ duration: 6s
 faults:
   - { at: 1s, for: 4s, all_of: [disk: { node: n1, on: fsync, stall: true }] }
   - { at: 2s, for: 2s, all_of: [clock: { node: n1, jump: 10s }] }
-expect: { progress: off }

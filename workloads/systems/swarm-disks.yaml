@@ -46,4 +46,4 @@ faults:
 expect:
   faults: 0
   recovers_within: 60s
-  progress: off
+  progress: 60s

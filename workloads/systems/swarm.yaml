@@ -81,4 +81,4 @@ faults:
 expect:
   faults: 0
   recovers_within: 40s
-  progress: off   # some systems take ten seconds to elect a leader
+  progress: 40s

@@ -9,4 +9,4 @@ faults:
   - { at: 3s, for: 2s, all_of: [kill: { node: leader }] }
   - { at: 9s, for: 4s, all_of: [partition: { isolate: leader }] }
   - { at: 16s, for: 2s, all_of: [pause: { node: leader }] }
-expect: { progress: off, recovers_within: 30s }
+expect: { progress: 30s, recovers_within: 30s }

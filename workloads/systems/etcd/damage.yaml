@@ -7,4 +7,4 @@ workload: { kind: register, keys: 5, mix: { read: 1, write: 2 } }
 duration: 8s
 faults:
   - { at: 3s, for: 1s, all_of: [damage: { node: follower, files: "member/wal/*.wal", bitflip: 3 }] }
-expect: { progress: off }
+expect: { progress: 15s, recovers_within: 15s }

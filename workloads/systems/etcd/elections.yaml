@@ -23,4 +23,4 @@ faults:
       - packets: { delay: 5ms, jitter: 10ms }
       - packets: { duplicate: 5%, reorder: 5%, reorder_by: 20ms }
       - connections: { reset: true }
-expect: { progress: off, recovers_within: 40s, faults: 0 }
+expect: { progress: 40s, recovers_within: 40s, faults: 0 }

@@ -13,4 +13,4 @@ faults:
       - { heal: all }
       - { on: { log: { node: $old, pattern: 'k0-0.* Truncating' } }, within: 30s }
       - { on: { served: { writes: 10 } }, within: 30s }
-expect: { recovers_within: 20s, progress: off }
+expect: { recovers_within: 20s, progress: 1m }

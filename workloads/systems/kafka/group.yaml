@@ -18,4 +18,4 @@ faults:
     sequence:
       - { on: { served: { writes: 200 } }, for: 8s, all_of: [partition: { isolate: leader }] }
       - { on: { served: { writes: 200 } }, within: 2m }
-expect: { recovers_within: 1m, progress: off }
+expect: { recovers_within: 1m, progress: 1m }

@@ -16,4 +16,4 @@ faults:
       - { for: 1s, all_of: [power_loss: { node: $old }] }
       - { heal: all }
       - { on: { served: { writes: 70 } }, within: 2m }
-expect: { recovers_within: 30s, progress: off }
+expect: { recovers_within: 30s, progress: 1m }

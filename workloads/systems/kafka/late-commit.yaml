@@ -15,4 +15,4 @@ faults:
     all_of:
       # TCP retransmits after about 3 and 6 s, so the new connection comes first.
       - partition: { isolate: n1, clients: true, direction: in, flapping: { up: 4s, down: 4s } }
-expect: { recovers_within: 30s, progress: off }
+expect: { recovers_within: 30s, progress: 1m }

@@ -9,4 +9,4 @@ faults:
     sequence:
       - { on: { served: { writes: 50 } }, for: 1s, all_of: [power_loss: { node: all }] }
       - { on: { served: { writes: 70 } }, within: 2m }
-expect: { recovers_within: 30s, progress: off }
+expect: { recovers_within: 30s, progress: 1m }

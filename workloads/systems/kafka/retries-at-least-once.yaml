@@ -9,4 +9,4 @@ faults:
     for: 1m
     until: { served: { writes: 50 } }
     all_of: [responses: { to: clients, request: Produce, share: 20% }]
-expect: { recovers_within: 30s, progress: off }
+expect: { recovers_within: 30s, progress: 1m }

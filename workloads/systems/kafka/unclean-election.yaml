@@ -19,4 +19,4 @@ faults:
       - { name: { new: leader of k0 }, within: 1m }   # waits for another leader
       - { heal: all }
       - { on: { served: { writes: 40 } }, within: 1m }
-expect: { recovers_within: 30s, progress: off }
+expect: { recovers_within: 30s, progress: 1m }

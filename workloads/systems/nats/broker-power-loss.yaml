@@ -7,4 +7,4 @@ workload: { kind: broker, keys: 3, mix: { publish: 2, receive: 1 } }
 duration: 14s
 faults:
   - { at: 6s, for: 1s, all_of: [power_loss: { node: all }] }
-expect: { progress: off, redelivers_within: 5s }   # an election takes up to ten seconds
+expect: { progress: 30s, recovers_within: 30s, redelivers_within: 5s }   # an election takes up to ten seconds

@@ -10,4 +10,4 @@ faults:
   - { at: 6s, for: 2s, all_of: [clock: { node: all, jump: -300s }] }
   - { at: 10s, for: 3s, all_of: [clock: { node: follower, rate: 0.5 }] }
   - { at: 15s, for: 3s, all_of: [clock: { node: leader, strobe: { by: 500ms, every: 200ms } }] }
-expect: { progress: off }   # an election takes up to ten seconds
+expect: { progress: 30s, recovers_within: 30s }   # an election takes up to ten seconds

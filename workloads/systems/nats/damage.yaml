@@ -9,4 +9,4 @@ duration: 25s
 faults:
   - { at: 5s, for: 500ms, all_of: [damage: { node: follower, files: "**/*.blk", bitflip: 10 }] }
   - { at: 10s, for: 9s, all_of: [kill: { node: leader }] }
-expect: { progress: off }   # an election takes up to ten seconds
+expect: { progress: 30s, recovers_within: 30s }   # an election takes up to ten seconds

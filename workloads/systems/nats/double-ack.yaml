@@ -9,4 +9,4 @@ duration: 20s
 faults:
   - { at: 3s, for: 2s, all_of: [kill: { node: leader }] }
   - { at: 12s, for: 4s, all_of: [partition: { isolate: leader }] }
-expect: { progress: off, redelivers_within: 5s }   # an election takes up to ten seconds
+expect: { progress: 30s, recovers_within: 30s, redelivers_within: 5s }   # an election takes up to ten seconds

@@ -14,4 +14,4 @@ faults:
   - { at: 14s, for: 3s, all_of: [kill: { node: n1 }] }
   - { at: 14s, for: 20s, all_of: [kill: { node: n2 }] }
   - { at: 14100ms, for: 1s, all_of: [replace: { node: n3 }] }
-expect: { progress: off, recovers_within: 2m }   # returning-leader.yaml shows why so long
+expect: { progress: 2m, recovers_within: 2m }   # returning-leader.yaml shows why so long

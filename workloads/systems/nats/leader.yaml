@@ -8,4 +8,4 @@ workload: { kind: register, keys: 2, mix: { read: 6, write: 1 } }
 duration: 18s
 faults:
   - { at: 2s, for: 14s, all_of: [partition: { isolate: leader }] }
-expect: { progress: off }   # an election takes up to ten seconds
+expect: { progress: 30s, recovers_within: 30s }   # an election takes up to ten seconds

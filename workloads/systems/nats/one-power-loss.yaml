@@ -12,4 +12,4 @@ faults:
   - { at: 16800ms, for: 20s, all_of: [kill: { node: n3 }] }
   - { at: 16900ms, for: 300ms, all_of: [power_loss: { node: n2 }] }
 budget: unlimited
-expect: { progress: off, recovers_within: 30s }
+expect: { progress: 30s, recovers_within: 30s }

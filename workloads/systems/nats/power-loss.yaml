@@ -8,4 +8,4 @@ workload: { kind: register, keys: 20, mix: { read: 2, write: 1 } }
 duration: 14s
 faults:
   - { at: 6s, for: 1s, all_of: [power_loss: { node: all }] }
-expect: { progress: off }   # an election takes up to ten seconds
+expect: { progress: 30s, recovers_within: 30s }   # an election takes up to ten seconds

@@ -12,4 +12,4 @@ faults:
       - { for: 6s, next: { draw: 100ms..3000ms }, all_of: [partition: { isolate: n1 }] }
       - { for: { draw: 200ms..1000ms }, next: 50ms, all_of: [kill: { node: [n1, n2, n3] }] }
       - { for: 500ms, all_of: [replace: { node: n4 }] }
-expect: { progress: off, recovers_within: 30s }
+expect: { progress: 30s, recovers_within: 30s }

@@ -9,4 +9,4 @@ duration: 25s
 faults:
   - { at: 1s, for: 22s, all_of: [partition: { isolate: leader }] }
   - { at: 22900ms, for: ever, all_of: [kill: { node: leader }] }
-expect: { progress: off, recovers_within: 20s }
+expect: { progress: 30s, recovers_within: 20s }

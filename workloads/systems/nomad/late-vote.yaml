@@ -23,4 +23,4 @@ faults:
         all_of:
           - messages: { type: request_vote_reply, to: n1, hold: true }
           - messages: { type: [request_vote, append_entries], to: n1, drop: 100% }
-expect: { faults: 0, progress: off, recovers_within: 30s }
+expect: { faults: 0, progress: 30s, recovers_within: 30s }

@@ -8,4 +8,4 @@ duration: 14s
 faults:
   - { at: 3s, for: 2s, all_of: [disk: { node: n1, on: fsync, error: EIO }] }
 checks: [strict-serializable]
-expect: { progress: off }
+expect: { progress: 15s, recovers_within: 15s }

@@ -10,4 +10,4 @@ faults:
   - { at: 5s, for: 5s, all_of: [kill: { node: leader }] }
   - { at: 25s, for: 5s, all_of: [partition: { isolate: leader }] }
   - { at: 45s, for: 3s, all_of: [pause: { node: leader }] }
-expect: { progress: off, recovers_within: 30s, redelivers_within: 30s }
+expect: { progress: 30s, recovers_within: 30s, redelivers_within: 30s }

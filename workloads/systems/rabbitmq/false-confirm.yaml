@@ -14,4 +14,4 @@ faults:
       - { for: 40s, all_of: [partition: { isolate: n1, mode: reject }] }
       - { for: 25s, all_of: [partition: { isolate: n3 }] }
   - { at: 44s, for: 40s, all_of: [disk: { node: n1, on: fsync, stall: true, files: "**/quorum/**/*.wal" }] }
-expect: { copies: majority, progress: off, recovers_within: 60s, redelivers_within: 30s, faults: 0 }
+expect: { copies: majority, progress: 60s, recovers_within: 60s, redelivers_within: 30s, faults: 0 }

@@ -9,4 +9,4 @@ duration: 20s
 faults:
   - { at: 1s, for: 1s, all_of: [power_loss: { node: all }] }
 budget: unlimited
-expect: { progress: off, recovers_within: 60s, redelivers_within: 10s, drains_within: 20s }
+expect: { progress: 60s, recovers_within: 60s, redelivers_within: 10s, drains_within: 20s }

@@ -12,4 +12,4 @@ faults:
   - { at: 5s, for: 10s, all_of: [partition: { isolate: leader }] }
   - { at: 28s, for: 10s, all_of: [partition: { isolate: leader }] }
   - { at: 52s, for: 10s, all_of: [partition: { isolate: leader }] }
-expect: { progress: off, recovers_within: 60s, redelivers_within: 30s }
+expect: { progress: 60s, recovers_within: 60s, redelivers_within: 30s }

@@ -12,4 +12,4 @@ faults:
       - kill: { node: any }
       - partition: { isolate: any }
       - pause: { node: any }
-expect: { progress: off, recovers_within: 30s, faults: 0 }
+expect: { progress: 30s, recovers_within: 30s, faults: 0 }

@@ -9,4 +9,4 @@ duration: 25s
 faults:
   - { at: 10s, for: 500ms, all_of: [power_loss: { node: all }] }
 budget: unlimited
-expect: { progress: off, recovers_within: 60s }
+expect: { progress: 60s, recovers_within: 60s }

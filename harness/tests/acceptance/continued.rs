@@ -64,7 +64,9 @@ fn campaign_that_was_stored_with_explanations_is_continued() {
 #[test]
 fn violation_of_an_unknown_build_counts_until_its_seed_has_passed() {
     let place = samples_of("8c82c0e");
-    place.file("small.yaml", &place.read("8c82c0e/pass/workload.yaml"));
+    // With some seeds, its only fault comes before the first write.
+    let allowed = "expect:\n  allow_warnings: [no-write-before-faults]\n";
+    place.file("small.yaml", &(place.read("8c82c0e/pass/workload.yaml") + allowed));
     // Seeds 2 to 4 have failed, with a planted bug that these runs lack.
     for (seeds, code, words) in [
         ("--seeds=7..7", 1, "3 with a violation"),

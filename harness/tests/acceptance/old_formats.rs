@@ -41,7 +41,7 @@ fn every_stored_run_opens_with_its_operations_faults_and_verdict() {
     });
 }
 
-/// No check has changed its mind about a sample. If one does, name that sample here.
+/// No check has changed its mind about a sample, but a warning now makes a pass unknown.
 #[test]
 fn every_stored_run_is_checked_again_and_reported() {
     concurrently(RELEASES, |release| {
@@ -51,7 +51,9 @@ fn every_stored_run_is_checked_again_and_reported() {
             let stored = json(&run.join("verdict.json"));
             let output = place.output(&["check", name, "--json", "--no-notices"]);
             let now: Value = serde_json::from_slice(&output.stdout).expect(name);
-            assert_eq!(now["verdict"], stored["verdict"], "{name}: {}", text(&output));
+            let is_warned = stored["verdict"] == "valid" && now["warnings"][0].is_object();
+            let expected = if is_warned { &Value::from("unknown") } else { &stored["verdict"] };
+            assert_eq!(&now["verdict"], expected, "{name}: {}", text(&output));
 
             check(&place, &["report", name, "--out=r.html", "--junit=j.xml"], 0, &["r.html"]);
             let has_failure = place.read("j.xml").contains("<failure");

@@ -34,7 +34,7 @@ fn fault_that_a_rule_never_drew_is_noted_in_every_report() {
     let faults = "  - { at: 1s, for: 1s, one_of: [{ weight: 9999, kill: { node: n1 } }, pause: { node: n1 }] }";
     place.file("gate.yaml", &workload("5s", faults));
     let note = "rule 1 never injected `pause`";
-    let simulate = ["simulate", "gate.yaml", "--seed", "1", "--short", "--deny-warnings"];
+    let simulate = ["simulate", "gate.yaml", "--seed", "1", "--short"];
     check(&place, &simulate, 0, &[note]);
     check(&place, &["check", "runs/latest", "--full"], 0, &[note, "`at 1s: kill` fired 1 of 1"]);
     check(&place, &["report", "runs/latest"], 0, &[]);

@@ -164,7 +164,7 @@ fn store_that_serves_and_then_stalls_without_a_fault_is_searched_and_does_not_pa
         went_on.get()
     });
     assert!(went_on.get(), "{}", log(&place, "search"));
-    let words = ["UNKNOWN  store: evidence: the system served no read"];
+    let words = ["UNKNOWN  store: recovery: after the heal the system never served a read"];
     expect(&place, &search_to_a_conclusion(&place, "--shard=1/1"), 3, &words);
 }
 

@@ -152,7 +152,7 @@ fn doctor_shows_the_response_that_took_a_message_in_a_wrong_form() {
 fn generated_gate_passes_the_reference_node_and_finds_lost_writes() {
     let place = Place::new();
     check(&place, &["new", "gate.yaml"], 0, &[]);
-    let simulate = ["simulate", "gate.yaml", "--seed", "1", "--deny-warnings", "-q"];
+    let simulate = ["simulate", "gate.yaml", "--seed", "1", "-q"];
     check(&place, &simulate, 0, &[]);
     check(&place, &[&simulate[..], &["--plant", "ack-before-commit"]].concat(), 1, &[]);
     // Each step waits, so the same file suits a cluster that needs 10 to 20 s to fail over.

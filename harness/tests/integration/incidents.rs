@@ -118,24 +118,26 @@ fn run_in_which_every_write_was_rejected_is_not_repeated() {
 }
 
 #[test]
-fn warning_is_in_every_report_and_changes_the_exit_code_only_if_denied() {
+fn warning_makes_a_run_unknown_for_every_command_and_report() {
     const WARNING: &str = "no write was acknowledged before the last fault";
     let place = Place::new();
     place.file("w.yaml", WARNED);
-    check(&place, &["simulate", "w.yaml", "--seed=1"], 0, &[WARNING]);
-    for file in ["verdict.json", "junit.xml", "summary.md", "report.html"] {
-        assert!(place.read(&format!("runs/latest/{file}")).contains(WARNING), "{file}");
+    let run = ["simulate", "w.yaml", "--seed=1", "--short"];
+    assert!(!check(&place, &run, 3, &["UNKNOWN  warnings", WARNING]).contains("PASS"));
+    for (file, verdict) in [
+        ("verdict.json", "unknown"),
+        ("junit.xml", "<error"),
+        ("summary.md", "## UNKNOWN"),
+        ("report.html", "<h1>UNKNOWN"),
+    ] {
+        let report = place.read(&format!("runs/latest/{file}"));
+        assert!(report.contains(verdict) && report.contains(WARNING), "{file}");
     }
-    check(&place, &["check", "runs/latest", "--deny-warnings", "--quiet"], 3, &[WARNING]);
-    let denied = ["simulate", "w.yaml", "--seed=1", "--deny-warnings", "--short"];
-    assert!(!check(&place, &denied, 3, &["UNKNOWN  warnings"]).contains("PASS"));
-    for (file, verdict) in
-        [("junit.xml", "<error"), ("summary.md", "## UNKNOWN"), ("report.html", "<h1>UNKNOWN")]
-    {
-        assert!(place.read(&format!("runs/latest/{file}")).contains(verdict), "{file}");
-    }
-    check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 0, &[WARNING]);
-    check(&place, &["merge", "campaign", "--out=all", "--deny-warnings"], 3, &[WARNING]);
+    check(&place, &["check", "runs/latest", "--quiet"], 3, &[WARNING]);
+    check(&place, &["runs"], 0, &["UNKNOWN"]);
+    check(&place, &["replay", "runs/latest"], 3, &[WARNING]);
+    check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 3, &[WARNING]);
+    check(&place, &["merge", "campaign", "--out=all"], 3, &[WARNING]);
     assert!(place.read("all/junit.xml").contains("<error"));
     let allowed = "--set=expect.allow_warnings=[no-write-before-faults]";
     check(&place, &["simulate", "w.yaml", "--seed=1", "--deny-warnings", allowed], 0, &[WARNING]);
@@ -145,8 +147,9 @@ fn warning_is_in_every_report_and_changes_the_exit_code_only_if_denied() {
         2,
         &["low-rate"],
     );
-    let mut run = place.faultline(&["run", "w.yaml", "--deny-warnings"]);
+    let mut run = place.faultline(&["run", "w.yaml", "--compress"]);
     let output = run.env("GITHUB_ACTIONS", "true").output().unwrap();
     assert_eq!(output.status.code(), Some(3), "{}", text(&output));
-    assert!(text(&output).contains("::warning file="), "{}", text(&output));
+    assert!(text(&output).contains(" file=w.yaml"), "{}", text(&output));
+    assert!(place.path().join("runs/latest/data/n1").exists(), "a red run keeps its data");
 }

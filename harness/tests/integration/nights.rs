@@ -142,7 +142,7 @@ fn denied_warning_keeps_its_run_and_is_new_and_then_known() {
         let seeds = format!("--seeds={number}..{number}");
         faultline(&place, &format!("campaign w.yaml --simulate {seeds} --out={number}"), 0, &[]);
         let merge = format!("merge {number} --out=nights/{number} --earlier nights");
-        faultline(&place, &format!("{merge} --deny-warnings"), 3, words);
+        faultline(&place, merge, 3, words);
         place.read(&format!("nights/{number}/report.html"))
     };
     let name = "warning: no-write-before-faults";

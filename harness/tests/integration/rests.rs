@@ -55,7 +55,7 @@ faults:
 expect: { progress: { within: 5s }, recovers_within: 5s, recovery_max: 5s, recovers_to: 50% }
 ",
     );
-    let run = ["simulate", "rest.yaml", "--seed", "1", "--deny-warnings"];
+    let run = ["simulate", "rest.yaml", "--seed", "1"];
     check(&place, &run, 0, &["PASS  every check holds"]);
 }
 
@@ -74,6 +74,6 @@ faults:
     sequence: [{ for: 15s, all_of: [kill: { node: majority }] }, { rest: 15s }]
 ",
     );
-    let run = ["simulate", "rest.yaml", "--seed", "1", "--deny-warnings"];
+    let run = ["simulate", "rest.yaml", "--seed", "1"];
     check(&place, &run, 0, &["PASS  every check holds"]);
 }

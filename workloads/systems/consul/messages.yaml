@@ -9,7 +9,7 @@ faults:
   - { at: 1s, for: 1s, all_of: [messages: { type: append_entries, hold: true }] }
   - { at: 4s, for: 2s, all_of: [messages: { type: append_entries, drop: 10% }] }
   - at: 7s
-    for: 2s
+    for: 5s
     all_of:
       - kill: { node: leader }
       - messages: { type: request_vote_reply, delay: 50ms, jitter: 200ms }

@@ -82,7 +82,7 @@ fn slow_host_exempts_a_node_that_is_behind() {
         options.slow_host = Some(125_000_000);
         checker::check_with(&history(&text), Model::EventualCounter, &options).verdict
     };
-    assert_eq!([verdict(1), verdict(900_000_000)], [Verdict::Invalid, Verdict::Unknown]);
+    assert_eq!([verdict(1), verdict(7_200_000_000)], [Verdict::Invalid, Verdict::Unknown]);
 }
 
 #[test]

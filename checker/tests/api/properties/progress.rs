@@ -168,7 +168,7 @@ fn sharded_cluster_must_survive_only_the_loss_of_one_node() {
 fn a_slow_host_exempts_a_stall() {
     let mut lines = killed();
     let spread = |ms: u64| json!({ "p50_ns": 0, "p99_ns": 0, "max_ns": ms * 1_000_000 });
-    let noise = json!({ "from": 6_000_000_000_u64, "to": 12_000_000_000_u64, "phase": "drive", "scheduling": spread(400), "fsync": spread(1) });
+    let noise = json!({ "from": 6_000_000_000_u64, "to": 12_000_000_000_u64, "phase": "drive", "scheduling": spread(5_400), "fsync": spread(1) });
     lines.push((12.0, nemesis("host-noise", noise)));
     let slow = check_run(&lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
     let report = progress(&slow).unwrap();
@@ -264,4 +264,47 @@ fn every_run_is_measured_and_a_limit_may_hold_for_one_kind_of_operation() {
     let by_write = check_outage(r#"{"gap_max_by_operation":{"write":2000000000}}"#);
     assert_eq!(by_write.verdict, Verdict::Valid);
     assert_eq!(check_outage(r#"{"gap_max":2000000000}"#).verdict, Verdict::Invalid);
+}
+
+#[test]
+fn successes_of_an_isolated_node_are_no_progress() {
+    let links = [["n1", "n2"], ["n2", "n1"], ["n1", "n3"], ["n3", "n1"]];
+    let cut = links.map(|link| link.join("->"));
+    let lines = [
+        (0.0, conditions(&[], &[], &[])),
+        (5.0, fault("plan", "start-partition", json!({ "partition": { "isolate": "n1" } }))),
+        (5.0, conditions(&[], &links, &[])),
+        (5.0, fault("done", "start-partition", json!({ "cut": cut }))),
+        (15.0, fault("end", "stop-partition", json!({ "effective": true, "healed": true }))),
+        (15.0, conditions(&[], &[], &[])),
+    ];
+    let verdict = |serving| {
+        let run = check_run(&lines, MAJORITY, |node, _| node == serving);
+        progress(&run).unwrap().verdict
+    };
+    assert_eq!([verdict("n1"), verdict("n2")], [Verdict::Invalid, Verdict::Valid]);
+}
+
+#[test]
+fn leader_whose_disk_hangs_must_be_replaced_and_a_slow_one_is_unknown() {
+    let outage = |disk: Value| {
+        let mut lines = killed();
+        lines[1].1 = fault("plan", "start-disk", json!({ "disk": disk }));
+        lines[3].1["f"] = json!("start-disk");
+        lines[4].1["f"] = json!("stop-disk");
+        check_run(&lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time))
+    };
+    let hanging = outage(json!({ "stall": true }));
+    assert_eq!(progress(&hanging).unwrap().verdict, Verdict::Invalid);
+    let slow = outage(json!({ "delay": "100ms" }));
+    assert_eq!(progress(&slow).unwrap().verdict, Verdict::Valid);
+    assert!(slow.warnings.iter().any(|it| it.kind.name() == "write-outage"), "{slow:#?}");
+}
+
+#[test]
+fn refusals_of_followers_do_not_date_an_outage() {
+    let serves = |node: &str, time| node == "n1" && !(5.0..15.0).contains(&time);
+    let run = check_run(&killed(), MAJORITY, serves);
+    let explanation = progress(&run).unwrap().violations[0].explanation.join(" ");
+    assert!(explanation.contains("The outage began at 5.0"), "{explanation}");
 }

@@ -156,12 +156,12 @@ impl Comparison {
         Some(series.from)
     }
 
-    /// Whether a group that always succeeded has only failed lately, or a node has been slow. More
-    /// operations will decide.
+    /// Whether a kind of operation, or a group that always succeeded, has failed lately, or a node
+    /// has been slow. More operations will decide.
     fn has_suspect(&self, now: u64, baseline: &Baseline) -> bool {
         let mut recent = self.series.iter().filter(|(_, series)| now - series.to < RATE_PERIOD);
-        recent.any(|((measure, group), series)| match measure {
-            Measure::Errors => series.tally.served == 0 && baseline.is_flawless(group),
+        recent.any(|((measure, group), _)| match measure {
+            Measure::Errors => matches!(group, Group::Kind(_)) || baseline.is_flawless(group),
             Measure::Latency => matches!(group, Group::Node { .. }),
             Measure::Rate | Measure::Successes => false,
         })

@@ -200,13 +200,18 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         Progress::On { .. } => ProgressOf::Operations,
     };
     let reads = workload.workload.custom.iter().flat_map(|object| object.reads());
+    let mut allowed_warnings = BTreeSet::from_iter(allow_warnings.iter().map(|name| name.0));
+    // Such rules ask for a fault before the first write.
+    if !workload.faults.is_empty() && workload.faults.iter().all(|it| it.when == workload::When::AfterStart) {
+        allowed_warnings.insert(checker::report::WarningKind::NoWriteBeforeFaults);
+    }
     Demands {
         rate: workload.clients.rate,
         progress,
         reads: reads.map(String::from).collect(),
         routed: is_routed(workload),
         recovers_to: recovers_to.map(|fraction| fraction.0),
-        allowed_warnings: allow_warnings.iter().map(|name| name.0).collect(),
+        allowed_warnings,
         client: client_kind(workload),
     }
 }

@@ -38,12 +38,12 @@ fn incident_lasts_until_the_rate_is_back() {
 fn lower_rate_is_a_warning_unless_the_workload_forbids_or_allows_it() {
     let verdict = compared(below(), json!({})).check();
     let [warning] = &verdict.warnings[..] else { panic!("{:?}", verdict.warnings) };
-    assert_eq!((verdict.verdict, warning.kind.name()), (Valid, "degraded"));
+    assert_eq!((verdict.verdict, warning.kind.name()), (Unknown, "degraded"));
     assert!(warning.message.contains("20.0") && warning.message.contains("60.0"), "{warning}");
     let forbidden = compared(below(), json!({ "recovers_to": 0.5 })).check();
     assert_eq!((forbidden.verdict, forbidden.warnings.len()), (Invalid, 0));
     let allowed = compared(below(), json!({ "allowed_warnings": ["degraded"] })).check();
-    assert_eq!((allowed.warnings.len(), allowed.allowed_warnings.len()), (0, 1));
+    assert_eq!((allowed.verdict, allowed.allowed_warnings.len()), (Valid, 1));
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn incident_that_the_next_fault_cures_is_degraded_and_says_what_was_missing() {
     let reached = json!({ "result": "reached", "baseline": 60.0 });
     let ends_well =
         run(json!({ "recovers_to": 0.8 })).note(29.0, "throughput", "", reached).check();
-    assert_eq!((ends_well.verdict, ends_well.warnings.len()), (Valid, 1));
+    assert_eq!((ends_well.verdict, ends_well.warnings.len()), (Unknown, 1));
 }
 
 #[test]
@@ -143,17 +143,17 @@ fn highest_term_leads_although_a_lower_one_is_seen_later() {
 
 #[test]
 fn writes_that_are_held_back_are_no_outage() {
-    let run = || Run::new().kill("n2", 2.0..3.0).refusing("", "write", 2.9..11.0);
+    let run = || Run::new().kill("n2", 2.0..3.0).refusing("", "write", 2.9..15.0);
     assert_eq!(run().warnings(), ["write-outage"]);
     assert!(
-        run().note(11.0, "writes-held", "", json!({ "from": 3_000 * MS })).warnings().is_empty()
+        run().note(15.0, "writes-held", "", json!({ "from": 3_000 * MS })).warnings().is_empty()
     );
 }
 
 #[test]
 fn warning_says_whether_a_slow_host_may_explain_its_outage() {
     let is_due_to_host = |cause| {
-        let mut run = Run::new().kill("n2", 2.0..3.0).refusing("", "", 2.9..11.0).loaded(0.1, 0.9);
+        let mut run = Run::new().kill("n2", 2.0..3.0).refusing("", "", 2.9..15.0).loaded(0.1, 0.9);
         run.cause = cause;
         let warnings = run.check().warnings;
         warnings.iter().find(|it| it.kind.name() == "write-outage").unwrap().slow_host

@@ -136,25 +136,36 @@ fn slow_host_is_blamed_for_timeouts_and_not_for_a_wrong_password() {
 }
 
 #[test]
-fn leader_that_no_node_replaces_is_a_warning() {
-    assert_eq!(Run::new().kill("n1", 1.0..2.0).leader(2.5, "n1").warnings(), ["no-failover"]);
-    assert!(Run::new().kill("n1", 1.0..2.0).leader(1.5, "n2").warnings().is_empty());
-    assert!(Run::new().kill("n2", 1.0..2.0).warnings().is_empty());
+fn leader_that_no_node_replaces_is_a_note() {
+    let verdict = Run::new().kill("n1", 1.0..2.0).leader(2.5, "n1").check();
+    assert_eq!((verdict.verdict, verdict.notes[0].kind.name()), (Valid, "no-failover"));
+    assert!(Run::new().kill("n1", 1.0..2.0).leader(1.5, "n2").check().notes.is_empty());
+    assert!(Run::new().kill("n2", 1.0..2.0).check().notes.is_empty());
+}
+
+#[test]
+fn step_that_waits_in_vain_for_writes_is_unknown() {
+    let verdict = |event| {
+        let wait = json!({ "rule": 1, "event": event, "waited_ns": 500 * MS, "missed": "waited" });
+        Run::new().kill("n2", 1.0..2.0).note(1.9, "waited", "", wait).check().verdict
+    };
+    assert_eq!(verdict(json!({ "served": { "writes": 20 } })), Unknown);
+    assert_eq!(verdict(json!({ "leaders": 1 })), Valid);
 }
 
 #[test]
 fn long_outage_of_writes_is_a_warning_unless_a_limit_decides() {
     let outage = |of: &str, seconds: Option<u64>| {
-        let mut run = Run::new().kill("n2", 1.0..9.0).refusing("", "write", 1.0..9.0);
+        let mut run = Run::new().kill("n2", 1.0..13.0).refusing("", "write", 1.0..13.0);
         run.expect =
             json!({ "progress": seconds.map(|it| json!({ "within_ns": it * 1_000 * MS })) });
         let verdict = run.note(0.0, "workload", "", json!({ "progress": of })).check();
-        (verdict.verdict, verdict.warnings.iter().any(|it| it.message.contains("for 8.010 s")))
+        (verdict.verdict, verdict.warnings.iter().any(|it| it.message.contains("for 12.010 s")))
     };
-    assert_eq!(outage("operations", None), (Valid, true));
-    assert_eq!(outage("operations", Some(3)), (Valid, true), "reads meet that limit");
+    assert_eq!(outage("operations", None), (Unknown, true));
+    assert_eq!(outage("operations", Some(3)), (Unknown, true), "reads meet that limit");
     assert_eq!(outage("writes", Some(3)), (Invalid, false));
-    assert_eq!(outage("writes", Some(9)), (Valid, false));
+    assert_eq!(outage("writes", Some(13)), (Valid, false));
     assert_eq!(outage("off", None), (Valid, false));
 }
 

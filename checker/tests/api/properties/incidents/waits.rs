@@ -54,7 +54,7 @@ fn test_command_may_run_for_longer_than_the_limit() {
 
 #[test]
 fn gap_that_a_slow_host_explains_hides_no_other_outage() {
-    let mut run = Run::new().refusing("", "write", 2.0..12.0).silent(15.0..18.0);
+    let mut run = Run::new().refusing("", "write", 2.0..13.0).silent(15.0..18.0);
     run = with_progress(run.waiting(15.0..18.0).loaded(0.1, 0.9));
     let verdict = run.check();
     assert!(verdict.check("progress").unwrap().is_exempt());

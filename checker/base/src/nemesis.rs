@@ -12,6 +12,7 @@ mod upgrade;
 pub use self::end_cause::{EndCause, reports_memory_error};
 pub use self::lines::{FaultLine, NodeLine, Note};
 pub use self::process_end::ProcessEnd;
+pub use self::upgrade::is_note_today;
 pub(crate) use self::upgrade::upgrade;
 
 /// What is recorded as unsupported when a node exits with an `EINTR` that the harness may cause.

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use checker_base::history::History;
 use checker_base::report::findings::Findings;
 use checker_base::report::{CheckReport, Violation, fingerprint};
+use checker_timeline::final_requests::FinalRequests;
 use checker_timeline::last_reads::before_final_reads;
 use serde_json::json;
 
@@ -23,13 +24,15 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
     let count = |of| counted.and_then(|event| event.value[of].as_u64()).unwrap_or_default();
     let clients = count("clients");
     let servers = count("nodes") + count("services");
-    let operations = before_final_reads(history).len();
+    // The final requests are no part of the history, but they cause messages too.
+    let final_requests = FinalRequests::of(history).map_or(0, |it| it.served as usize);
+    let operations = before_final_reads(history).len() + final_requests;
     if counted.is_none() && limit.is_none() {
         return None;
     }
     let each = |messages: u64| messages as f64 / operations.max(1) as f64;
     // The links also count the messages of the final reads.
-    let with_clients = clients as f64 / history.operations().len().max(1) as f64;
+    let with_clients = clients as f64 / (history.operations().len() + final_requests).max(1) as f64;
     let mut scope = format!(
         "{:.2} messages for each of {operations} operations: {with_clients:.2} with clients, \
          {:.2} between servers{}",

@@ -10,7 +10,7 @@ use checker_base::verdict::Verdict;
 use checker_timeline::demands::Demands;
 use checker_timeline::symptoms::Symptom;
 
-use super::exemptions::crashes::{Blamed, Contract, Exemptions};
+use super::exemptions::crashes::{Blame, Blamed, Contract, Exemptions};
 
 /// Name of the check.
 pub const NAME: &str = "node-logs";
@@ -22,8 +22,7 @@ const SHUTDOWN_MAX: u64 = 10_000_000_000;
 pub fn check(history: &History, demands: &Demands) -> Option<CheckReport> {
     Note::LogMatch.lines(history).next()?;
     let exemptions = Exemptions::of(history, demands, Contract::AnyProgram);
-    let mut crashes = Vec::from_iter(exemptions.processes.all_exits(history));
-    crashes.retain(|exit| exit.evidence.end_cause() >= Some(EndCause::Panic));
+    let crashes = reported_crashes(history, &exemptions);
     let lines = Note::LogMatch.lines(history).filter(|line| !is_message_of_crash(line, &crashes));
     let mut lines = lines.peekable();
     lines.peek()?;
@@ -42,6 +41,17 @@ pub fn check(history: &History, demands: &Demands) -> Option<CheckReport> {
     let lines = counted(matches.exempt, "line");
     let detail = format!("{lines} of nodes whose disk a fault had broken, which explains them");
     Some(CheckReport::new(NAME, Verdict::Valid, detail))
+}
+
+/// Lists the panics and memory errors that `nodes-alive` reports. An exit that it exempts or
+/// expects must not take an earlier line with it.
+fn reported_crashes<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Vec<Symptom<'a>> {
+    let processes = &exemptions.processes;
+    let on_own_data = processes.failed_starts(history).filter(|start| start.line.aside().is_none());
+    let died = Note::NodeDied.lines(history).map(Symptom::of).chain(processes.gave_up(history));
+    let exits = died.chain(on_own_data.map(|start| start.symptom));
+    let crashes = exits.filter(|exit| exit.evidence.end_cause() >= Some(EndCause::Panic));
+    crashes.filter(|crash| exemptions.blame(crash) == Blame::System).collect()
 }
 
 /// Whether a line is that of a crash, which `nodes-alive` judges with a better signature. A pattern

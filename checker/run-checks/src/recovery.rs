@@ -39,8 +39,12 @@ const READ: &str = "read";
 /// the kinds that were not. Runs wait for every kind today, but their histories outlive them.
 pub fn check(history: &History, within: Duration, demands: &Demands, host: &Host) -> CheckReport {
     let mut report = of_clients(history, within, host);
-    if report.verdict == Verdict::Valid {
-        final_requests::add(&mut report, history, within, demands, host);
+    match final_requests::failure(history, within, demands, host) {
+        Some(failure) if failure.verdict > report.verdict => return failure,
+        None if report.verdict == Verdict::Valid => {
+            report.detail += &final_requests::count(history)
+        }
+        _ => {}
     }
     report
 }
@@ -51,7 +55,8 @@ pub fn without_limit(history: &History, demands: &Demands, host: &Host) -> Optio
     let within = Duration::from_nanos(DEFAULT_LIMIT);
     let report = check(history, within, demands, host);
     if report.verdict != Verdict::Invalid && !report.is_exempt() {
-        return None;
+        // Whatever excuses a final request, it is no pass.
+        return final_requests::failure(history, within, demands, host);
     }
     // A test command may run for any time, and `operations` reports a system that never served.
     let lost = lost_kinds(history);

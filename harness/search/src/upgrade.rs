@@ -4,6 +4,7 @@
 //! that reader's errors. Fields that are no longer read need no step. Nor do the summaries: nothing
 //! reads `campaign.json`, and a `search.json` lacks at most its `origins`.
 
+use checker::nemesis::is_note_today;
 use checker::report::{Warning, WarningKind};
 use checker::run_checks::warnings;
 use serde::Deserialize;
@@ -19,7 +20,8 @@ pub(crate) const NO_SHARDS: &str = "Nor did it record their shards, so some may 
 const FORMER_STALE_READ: &str = "linearizable: impossible result";
 
 /// What releases up to 29748b8e stored among the warnings of a run.
-const NOTES: [WarningKind; 4] = [
+const NOTES: [WarningKind; 5] = [
+    WarningKind::UntestedNode,
     WarningKind::NoFailover,
     WarningKind::ExitCodeOnly,
     WarningKind::NoControl,
@@ -65,7 +67,9 @@ fn count_warnings(run: &mut Object) {
         return;
     }
     let stored = Vec::<Warning>::deserialize(field(run, "warnings")).unwrap_or_default();
-    let counting = Vec::from_iter(stored.into_iter().filter(|it| !NOTES.contains(&it.kind)));
+    let counting = Vec::from_iter(
+        stored.into_iter().filter(|it| !NOTES.contains(&it.kind) && !is_note_today(&it.message)),
+    );
     let Some(report) = warnings::report(&counting) else { return };
     run.insert("outcome".into(), "undecided".into());
     run.insert("reason".into(), format!("{}: {}", report.name, report.detail).into());
@@ -182,5 +186,17 @@ mod tests {
         for line in [json!(1), json!([]), json!({ "trial": odd, "run": odd, "search": 1 })] {
             assert_eq!(search_line(campaign_line(line.clone())), line);
         }
+    }
+
+    #[test]
+    fn pass_with_a_warning_is_unknown_unless_that_is_a_note_today() {
+        let outcome = |name: &str, message: &str| {
+            let warnings = json!([{ "name": name, "message": message, "advice": "" }]);
+            let line = json!({ "trial": { "outcome": "valid", "warnings": warnings } });
+            campaign_line(line)["trial"]["outcome"].take()
+        };
+        assert_eq!(outcome("degraded", "degraded since f1"), "undecided");
+        assert_eq!(outcome("no-failover", "n1 stayed the leader"), "valid");
+        assert_eq!(outcome("weak-fault", "f1 found no unsynced write to tear"), "valid");
     }
 }

@@ -129,7 +129,7 @@ fn seed_that_failed_is_repeated_on_each_new_build_until_it_passes() {
 }
 
 #[test]
-fn denied_warning_keeps_its_run_and_is_new_and_then_known() {
+fn warning_keeps_its_run_and_is_new_and_then_known() {
     let place = Place::new();
     // The only fault comes before the first write.
     place.file(
@@ -140,9 +140,9 @@ fn denied_warning_keeps_its_run_and_is_new_and_then_known() {
     );
     let night = |number: u32, words: &[&str]| {
         let seeds = format!("--seeds={number}..{number}");
-        faultline(&place, &format!("campaign w.yaml --simulate {seeds} --out={number}"), 0, &[]);
+        faultline(&place, &format!("campaign w.yaml --simulate {seeds} --out={number}"), 3, &[]);
         let merge = format!("merge {number} --out=nights/{number} --earlier nights");
-        faultline(&place, merge, 3, words);
+        faultline(&place, &merge, 3, words);
         place.read(&format!("nights/{number}/report.html"))
     };
     let name = "warning: no-write-before-faults";

@@ -7,6 +7,7 @@ use super::{EndCause, FaultLine, NodeLine, Note, is_lasting, reports_memory_erro
 use crate::history::{Event, Stage};
 
 pub(crate) fn upgrade(event: &mut Event) {
+    separate_notes(&mut event.value);
     if Note::NodeDied.is(event) || Note::NodeExited.is(event) {
         add_end_cause(&mut event.value);
     } else if Note::Unsupported.is(event) {
@@ -17,6 +18,22 @@ pub(crate) fn upgrade(event: &mut Event) {
         && let Some(Value::Array(nodes)) = event.value.get_mut("nodes")
     {
         nodes.iter_mut().for_each(add_end_causes_of_node);
+    }
+}
+
+/// Whether a warning about a fault, as releases up to 29748b8e stored it, is a note today.
+pub fn is_note_today(warning: &str) -> bool {
+    ["found no unsynced write to tear", "served no client during the partition"]
+        .iter()
+        .any(|text| warning.contains(text))
+}
+
+fn separate_notes(line: &mut Value) {
+    let Some(Value::Array(warnings)) = line.get_mut("warnings") else { return };
+    let notes =
+        Vec::from_iter(warnings.extract_if(.., |it| it.as_str().is_some_and(is_note_today)));
+    if !notes.is_empty() {
+        line["notes"] = notes.into();
     }
 }
 
@@ -92,5 +109,12 @@ mod tests {
             |what| upgraded(Note::Unsupported.f(), json!({ "what": what }))["lasting"].clone();
         assert_eq!(lasting(crate::nemesis::INTERRUPTED_CALLS), true);
         assert_eq!(lasting("mmap"), false);
+    }
+
+    #[test]
+    fn power_loss_that_tore_nothing_has_a_note() {
+        let [note, warning] = ["the power loss found no unsynced write to tear", "n1 was back"];
+        let line = upgraded("restart", json!({ "warnings": [note, warning] }));
+        assert_eq!(line, json!({ "warnings": [warning], "notes": [note] }));
     }
 }

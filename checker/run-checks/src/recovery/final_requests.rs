@@ -14,22 +14,22 @@ use checker_timeline::host::Host;
 use super::{NAME, why_unable, with_article};
 use crate::exemptions::crashes::{Contract, Exemptions};
 
-/// Adds the final requests to the report of a system that has served its clients again.
-pub(super) fn add(
-    report: &mut CheckReport,
+/// Judges the first final request that was never served, if there is one.
+pub(super) fn failure(
     history: &History,
     within: Duration,
     demands: &Demands,
     host: &Host,
-) {
-    let Some((requests, heal)) = FinalRequests::of(history).zip(history.phase("heal")) else {
-        return;
-    };
-    let mut unserved = requests.unserved.iter();
-    match unserved.find(|request| !is_refusal_of_damaged_files(request, history, demands)) {
-        None => report.detail += &format!("; {} served", counted(requests.served, "final request")),
-        Some(request) => *report = judge(request, history, heal.time, within, host),
-    }
+) -> Option<CheckReport> {
+    let mut unserved = FinalRequests::of(history)?.unserved.into_iter();
+    let request = unserved.find(|it| !is_refusal_of_damaged_files(it, history, demands))?;
+    Some(judge(&request, history, history.phase("heal")?.time, within, host))
+}
+
+/// Returns the part of a report that says how many were served.
+pub(super) fn count(history: &History) -> String {
+    FinalRequests::of(history)
+        .map_or_else(String::new, |it| format!("; {} served", counted(it.served, "final request")))
 }
 
 fn is_refusal_of_damaged_files(request: &Unserved, history: &History, demands: &Demands) -> bool {

@@ -339,5 +339,9 @@ fn final_request_that_is_never_served_fails_only_a_stated_limit() {
         assert!(stated.detail.contains(text), "{stated:?}");
         assert_eq!(check(&history, Duration::from_secs(20)).verdict, Verdict::Unknown);
         assert_eq!(check_without_limit(&history).unwrap().verdict, Verdict::Unknown);
+
+        let cut_short = line.replace(&(12 * SECOND).to_string(), &(2 * SECOND).to_string());
+        let history = healed("0 ok write 2", &cut_short, 12 * SECOND);
+        assert_eq!(check_without_limit(&history).unwrap().verdict, Verdict::Unknown);
     }
 }

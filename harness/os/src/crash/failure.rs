@@ -15,19 +15,23 @@ const ASSERTION: &str = r#"(?x-u)
   | (?i:\bassertion(?:\ [`'"](?u:.*)['"`])?\ fail(?:ed|ure)\b)       # C, Rust, Redis, InnoDB
   | \bAssertion\ (?u:‘.*’)\ failed
   | \bTRAP:\ (?:failed\ Assert|FailedAssertion)\(               # PostgreSQL
-  | \]\ Check\ failed:                                          # glog
+  | \.\w+:[0-9]+\]\ Check\ failed:                              # glog
 "#;
 const PANIC: &str = r#"(?x-u)
     \bpanicked\ at\b                                            # Rust
-  | (?:^|[\s"'\]|]) panic (?::\ |\ serving\ )                   # Go
-  | \blevel"?[=:]"?panic\b                                      # its loggers
+  | (?:^|[[:ascii:]&&[^\w-]]) (?:
+        panic (?::\ |\ serving\ |\ recovered)                   # Go
+      | level "? [=:] \ ? "? (?i:panic) \b                      # its loggers
+    )
   | \bPANIC:\                                                   # PostgreSQL
 "#;
 const EXHAUSTION: &str = r"java\.lang\.(?:OutOfMemory|StackOverflow)Error(?-u:\b)";
 /// What `reports_memory_error` lacks: the words of libc for SIGSEGV, and a report of UBSan.
-const MEMORY_ERROR: &str = r"Segmentation fault(?-u:\b)|:[0-9]+:[0-9]+: runtime error: ";
-/// A frame of a stack trace, or its source code. The message itself is in another line.
-const FRAME: &str = r"^[ \t]+(?:at|raise|throw|except|assert)(?-u:\b)";
+const MEMORY_ERROR: &str = r"Segmentation fault(?-u:\b)|\.[a-z]+:[0-9]+:[0-9]+: runtime error: ";
+/// A frame of a stack trace or its source code, whose message is in another line, or a setting.
+const NO_MESSAGE: &str = r"^[ \t]+(?:at|raise|throw|except|assert)(?-u:\b)|panic: (?:true|false)$";
+/// How JSON, syslog and the strings of C write a character.
+const ESCAPE: &str = r#"\\(?:[nt"]|u00[0-7][0-9A-Fa-f]|x1[bB])|[\\#]033"#;
 
 /// A message that no correct program prints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,8 +59,11 @@ impl<'a> Failure<'a> {
             ("an exhausted heap or stack", pattern!(EXHAUSTION).find(line)?)
         };
         let message = line[found.start()..].trim_start_matches(|it: char| !it.is_alphabetic());
-        let is_frame = pattern!(FRAME).is_match(line);
-        if is_frame { None } else { Some(Self { what, cause: EndCause::Panic, message }) }
+        (!pattern!(NO_MESSAGE).is_match(line)).then_some(Self {
+            what,
+            cause: EndCause::Panic,
+            message,
+        })
     }
 
     fn memory_error(message: &'a str) -> Self {
@@ -67,13 +74,20 @@ impl<'a> Failure<'a> {
 /// Returns a line without its colours, and without the escapes of JSON. A record in JSON may hold
 /// a whole stack trace, so the result may have several lines.
 pub fn plain_text(line: &str) -> Cow<'_, str> {
-    if !line.contains(['\\', '\x1b']) {
-        return line.into();
+    let text = pattern!(ESCAPE).replace_all(line, |it: &regex::Captures<'_>| unescaped(&it[0]));
+    if text.contains('\x1b') { without_colours(&text).into() } else { text }
+}
+
+fn unescaped(escape: &str) -> String {
+    let code = escape.strip_prefix(r"\u00").and_then(|hex| u8::from_str_radix(hex, 16).ok());
+    match (escape, code) {
+        (_, Some(code)) => char::from(code),
+        (r"\n", _) => '\n',
+        (r"\t", _) => '\t',
+        (r#"\""#, _) => '"',
+        _ => '\x1b',
     }
-    let escapes = [(r"\n", "\n"), (r"\t", "\t"), (r#"\""#, "\""), (r"\u001b", "\x1b")];
-    let unescaped =
-        escapes.iter().fold(line.to_string(), |text, (from, to)| text.replace(from, to));
-    without_colours(&unescaped).into()
+    .into()
 }
 
 #[cfg(test)]
@@ -96,6 +110,13 @@ mod tests {
             ("F0101 12:00:01.1 7 log.cc:7] Check failed: ok", "a failed assertion"),
             ("thread 'worker' panicked at src/log.rs:7:9:", "a panic"),
             ("panic: no vote", "a panic"),
+            ("ERROR:root:panic: no vote", "a panic"),
+            ("[Recovery] panic recovered:", "a panic"),
+            (r#"{"level": "PANIC", "msg": "no vote"}"#, "a panic"),
+            (r"\u001B[31mAssertionError", "a failed assertion"),
+            ("#033[31mAssertionError", "a failed assertion"),
+            (r"Assertion \u0060n\u0027 failed", "a failed assertion"),
+            ("log.c:7:9: runtime error: shift exponent 40", "a memory error"),
             ("http: panic serving 10.0.0.1:7: no vote", "a panic"),
             ("PANIC:  could not locate a valid checkpoint record", "a panic"),
             ("java.lang.OutOfMemoryError: Java heap space", "an exhausted heap or stack"),
@@ -112,7 +133,8 @@ mod tests {
             ("==7==ERROR: AddressSanitizer: heap-use-after-free", "a memory error"),
         ] {
             let coloured = format!("\x1b[1;35m{}", message.replacen(':', "\x1b[0m:", 1));
-            let record = serde_json::json!({ "stack": format!("in main\n{coloured}\n") });
+            let stack = format!("in main\n{}\n", plain_text(&coloured));
+            let record = serde_json::json!({ "stack": stack.replace("in ", "\x1b[1min ") });
             for line in [message.into(), format!("12:00:01 [n1] {message}"), record.to_string()] {
                 assert_eq!(what(&line), Some(expected), "{line}");
             }
@@ -125,7 +147,11 @@ mod tests {
         for line in [
             "assertions: on",
             "handling SIGSEGV",
-            "restart_on_panic: true",
+            "restart_on_panic: yes",
+            "  panic: false",
+            "args: --log-level=panic",
+            "12:00:01: runtime error: the peer is gone",
+            "[WARN] Check failed: connection refused",
             "args: -XX:+HeapDumpOnOutOfMemoryError -XX:OnOutOfMemoryError=kill",
             "malloc(): Cannot allocate memory",
             "Warning: result_free(): supplied resource is closed",

@@ -1,9 +1,10 @@
 //! Reads how a process ended: why, with which signature, and what to quote.
 //!
 //! `cause` gives the end one type, which all rules about exits ask. `failure` recognises the lines
-//! that show a bug, also while a process lives. `formats` has the reports of each runtime, and `signature` removes what differs between runs. `detail`, `handler` and
-//! `last_message` tell apart what those do not. Signatures are parts of fingerprints, so none
-//! may change: known lines name them.
+//! that show a bug, also while a process lives. `formats` has the reports of each runtime, and
+//! `signature` removes what differs between runs. `detail`, `handler` and `last_message` tell apart
+//! what those do not. Signatures are parts of fingerprints, so none may change: known lines name
+//! them.
 
 mod cause;
 mod detail;

@@ -106,7 +106,8 @@ impl ClientPool {
 }
 
 fn of_any_node(examples: &Examples) -> VecDeque<Request> {
-    let of_keys = examples.writes.iter().map(|(key, write)| Request {
+    let of_parts = examples.parts.iter().map(|((key, _), operation)| (key, operation));
+    let of_keys = examples.writes.iter().chain(of_parts).map(|(key, write)| Request {
         operation: write.clone(),
         place: Place::Key { key: key.clone() },
     });
@@ -192,6 +193,12 @@ impl Requests {
         let value = self.next_value.fetch_add(1, Ordering::Relaxed);
         if let Some((_, written)) = operation.written_mut() {
             *written = value;
+        }
+        // An empty account may refuse to pay, and look like one that is broken.
+        if let Action::Transfer { from, to, .. } = &mut operation.action
+            && round % 2 == 1
+        {
+            std::mem::swap(from, to);
         }
         client.turn_to(Some(node));
         if let Action::Cas { new, .. } = &mut operation.action {

@@ -17,6 +17,9 @@ pub(super) struct Examples {
     pub(super) kinds: BTreeMap<&'static str, Operation>,
     /// A write of each key.
     pub(super) writes: BTreeMap<String, Operation>,
+    /// For keys that one write does not cover: a transfer for each account of a bank, and each
+    /// operation of a custom object. They are stored by their key, and that account or name.
+    pub(super) parts: BTreeMap<(String, String), Operation>,
 }
 
 impl Worked {
@@ -28,8 +31,7 @@ impl Worked {
             | Action::Cas { .. }
             | Action::Add(_)
             | Action::Insert { .. }
-            | Action::Remove(_)
-            | Action::Transfer { .. } => {
+            | Action::Remove(_) => {
                 examples.add_kind(operation);
                 if let Some(key) = &operation.key {
                     examples.add_write(key, || operation.clone());
@@ -39,19 +41,27 @@ impl Worked {
             | Action::ReadAccounts(_)
             | Action::Contains(_)
             | Action::Generate
-            | Action::Echo(_)
-            | Action::Call { .. } => examples.add_kind(operation),
+            | Action::Echo(_) => examples.add_kind(operation),
+            Action::Call { f, .. } => examples.add_part(f.to_string(), operation),
+            Action::Transfer { from, to, .. } => {
+                // The account that got the money can pay some of it back.
+                let action = Action::Transfer { from: *to, to: *from, amount: 1 };
+                let back = Operation { key: operation.key.clone(), action };
+                examples.add_part(from.to_string(), &back);
+                examples.add_part(to.to_string(), &back);
+            }
             Action::Transaction(steps) => examples.add_transaction(steps),
             _ => {}
         }
     }
 
-    /// Returns the examples. Whether an operation that changes a custom object can be repeated
-    /// depends on its state, so only those that read it are among them.
+    /// Returns the examples. An operation of a custom object that has a condition is none, because
+    /// its server may refuse it like any other request.
     pub(super) fn examples(&self, workload: &Workload) -> Examples {
         let mut examples = self.lock().clone();
         if let Some(object) = &workload.workload.custom {
-            examples.kinds.retain(|f, _| object.reads().any(|read| read == *f));
+            examples.kinds.retain(|f, _| !object.has_condition(f));
+            examples.parts.retain(|(_, f), _| !object.has_condition(f));
         }
         examples
     }
@@ -69,6 +79,13 @@ impl Examples {
     fn add_write(&mut self, key: &str, write: impl FnOnce() -> Operation) {
         if !self.writes.contains_key(key) {
             self.writes.insert(key.into(), write());
+        }
+    }
+
+    fn add_part(&mut self, part: String, operation: &Operation) {
+        self.add_kind(operation);
+        if let Some(key) = &operation.key {
+            self.parts.entry((key.clone(), part)).or_insert_with(|| operation.clone());
         }
     }
 

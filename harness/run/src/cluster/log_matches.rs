@@ -2,7 +2,7 @@
 //! assertions, panics, memory errors, and what `logs.convict` adds.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use checker::nemesis::{EndCause, NodeLine, Note};
 use faultline_base::sanitize::{secrets, shortened};
@@ -13,6 +13,8 @@ use faultline_systems::LogRule;
 const LINE_CHARS_MAX: usize = 400;
 /// How many lines are recorded, and how many different crashes.
 const MATCHES_MAX: usize = 10;
+/// Beyond that, one line is recorded in this time. A fault may exempt only the earlier ones.
+const LATER_PAUSE: Duration = Duration::from_secs(5);
 /// The most characters of a message that a suggested pattern has.
 const SUGGESTED_CHARS_MAX: usize = 60;
 
@@ -20,6 +22,7 @@ const SUGGESTED_CHARS_MAX: usize = 60;
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogMatches {
     count: usize,
+    last_recorded: Option<Instant>,
     signatures: BTreeSet<String>,
     /// The matches whose crash messages continue on later lines.
     open: Vec<OpenMatch>,
@@ -104,7 +107,11 @@ impl LogMatches {
     ) {
         self.count += 1;
         let line = evidence.line(&shortened(text, LINE_CHARS_MAX));
-        let is_within_limit = self.count <= MATCHES_MAX;
+        let is_within_limit = self.count <= MATCHES_MAX
+            || self.last_recorded.is_some_and(|time| time.elapsed() >= LATER_PAUSE);
+        if is_within_limit {
+            self.last_recorded = Some(Instant::now());
+        }
         let recorded = is_within_limit.then(|| record(Note::LogMatch, line.clone()));
         self.open.extend(message.map(|message| OpenMatch { line, recorded, message }));
     }

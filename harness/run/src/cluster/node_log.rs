@@ -55,7 +55,8 @@ impl LastOutput {
         let times = LineTimes::read(log);
         let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
         let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
-        let crash = Crash::find(&logs::read(log).unwrap_or_default(), outputs.read(), end, &age);
+        let text = outputs.without_allowed_lines(logs::read(log).unwrap_or_default());
+        let crash = Crash::find(&text, outputs.read(), end, &age);
         Self { crash, ended: Some(Duration::from_nanos(now)), ..Self::read(log) }
     }
 
@@ -111,6 +112,7 @@ pub(super) fn follow_output(
     outputs: RecentOutputs,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
     let Listeners { system, watches, recorder, node, incarnation } = listeners;
+    outputs.system.get_or_init(|| system.clone());
     let file = LogWriter::create(log, epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
     let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));

@@ -1,12 +1,13 @@
 //! The last lines of each output of a process. Its log mixes both, in an order that is chance.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Instant;
 
 use checker::nemesis::EndCause;
 use faultline_base::sanitize::secrets;
-use faultline_os::crash::{Outputs, Printed};
+use faultline_os::crash::{Outputs, Printed, plain_text};
+use faultline_systems::{LogRule, System};
 
 /// Older lines are dropped. The last one is kept, however long it is.
 const BYTES_MAX: usize = 64 * 1024;
@@ -15,6 +16,8 @@ const BYTES_MAX: usize = 64 * 1024;
 pub(super) struct RecentOutputs {
     pub(super) errors: RecentOutput,
     pub(super) output: RecentOutput,
+    /// The system whose rules apply to the log, once the process has started.
+    pub(super) system: Arc<OnceLock<Arc<dyn System>>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -33,6 +36,13 @@ impl RecentOutputs {
         let in_errors = self.errors.lock().failure;
         let failure = in_errors.max(self.output.lock().failure);
         Outputs { errors: self.errors.read(), output: self.output.read(), failure }
+    }
+
+    /// Empties the lines of a log that `logs.allow` names, so that none explains an exit.
+    pub(super) fn without_allowed_lines(&self, log: String) -> String {
+        let Some(system) = self.system.get() else { return log };
+        let lines = log.split('\n').map(|line| if is_allowed(&**system, line) { "" } else { line });
+        Vec::from_iter(lines).join("\n")
     }
 }
 
@@ -62,4 +72,10 @@ impl RecentOutput {
     fn lock(&self) -> MutexGuard<'_, Lines> {
         self.0.lock().expect("nothing panics with this lock")
     }
+}
+
+fn is_allowed(system: &dyn System, line: &str) -> bool {
+    [line, &plain_text(line)]
+        .iter()
+        .any(|it| system.log_rule(it.trim_end()) == Some(LogRule::Allow))
 }

@@ -202,7 +202,9 @@ pub(super) fn demands(workload: &Workload) -> Demands {
     let reads = workload.workload.custom.iter().flat_map(|object| object.reads());
     let mut allowed_warnings = BTreeSet::from_iter(allow_warnings.iter().map(|name| name.0));
     // Such rules ask for a fault before the first write.
-    if !workload.faults.is_empty() && workload.faults.iter().all(|it| it.when == workload::When::AfterStart) {
+    if !workload.faults.is_empty()
+        && workload.faults.iter().all(|it| it.when == workload::When::AfterStart)
+    {
         allowed_warnings.insert(checker::report::WarningKind::NoWriteBeforeFaults);
     }
     Demands {

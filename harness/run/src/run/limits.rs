@@ -40,15 +40,23 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + 4 * recovery
         // The rate may stay below the baseline.
         + 2 * (recovery + Duration::from_nanos(EXTRA_WAIT))
-        // Final requests go to any node, and then to each. One may be served at the last moment.
-+ 6 * (recovery + workload.clients.timeout * workload.system.nodes)
-+ WATCH
-+ retrying
+        + final_requests_limit(workload)
+        + WATCH
+        + retrying
         + 2 * final_reads_limit(workload)
         + unreadable_key_wait(workload)
         + draining
         + suite::time_limit(workload)
         + SLACK
+}
+
+/// Final requests go to any node, and then to each. One may be served at the last moment, and a
+/// slow system may have many keys.
+fn final_requests_limit(workload: &Workload) -> Duration {
+    let timeout = workload.clients.timeout;
+    let of_keys = timeout * workload.workload.key_names().len() as u32;
+    6 * (recovery_limit(workload) + timeout * workload.system.nodes)
+        + of_keys.min(workload.duration * workload.clients.count)
 }
 
 /// Returns the extra time for the starts, the operator, the hooks and the probes of a system file.

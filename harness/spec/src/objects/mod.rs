@@ -174,6 +174,11 @@ impl ObjectFile {
         self.operations.iter().filter(|(_, rules)| rules.changes.is_empty()).map(|(name, _)| *name)
     }
 
+    /// Whether the state may forbid an operation.
+    pub fn has_condition(&self, f: &str) -> bool {
+        self.operations.get(f).is_some_and(|rules| rules.when.is_some())
+    }
+
     /// Whether the result of an operation is checked or becomes a part of the state, so that it
     /// must be known.
     pub fn needs_result(&self, f: &str) -> bool {

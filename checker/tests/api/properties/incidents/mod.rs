@@ -182,3 +182,18 @@ fn faults_without_data_and_a_low_rate_are_warnings() {
     assert_eq!([asking(7, 85), asking(7, 90)], [vec![], vec!["low-rate"]]);
     assert!(asking(5, 100_000).is_empty());
 }
+
+#[test]
+fn exempt_exit_does_not_hide_an_assertion_from_before_its_fault() {
+    let verdict = |logged| {
+        let line =
+            json!({ "incarnation": 1, "what": "a failed assertion", "line": "AssertionError" });
+        let died = json!({ "incarnation": 1, "status": EXIT, "end_cause": "panic" });
+        disk_error()
+            .note(logged, "log-match", "n1", line)
+            .note(1.5, "node-died", "n1", died)
+            .check()
+    };
+    assert_eq!(verdict(0.5).check("node-logs").unwrap().verdict, Invalid);
+    assert_eq!(verdict(1.4).verdict, Valid);
+}

@@ -10,6 +10,7 @@ use checker::run_checks::commands::{End, Execution};
 use checker::run_checks::exemptions::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};
 use checker::run_checks::{degradation, final_reads, nodes_alive, progress, recovery};
 use checker::timeline::baseline::Throughput;
+use checker::timeline::final_requests::FinalRequests;
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
 use serde::Deserialize;
@@ -49,9 +50,13 @@ impl Stalled {
 }
 
 impl Observed<'_> {
-    /// Whether the run ended because the cluster had stopped serving.
+    /// Whether the run ended because the cluster had stopped serving, if only one final request.
     pub(super) fn gave_up(&self) -> bool {
-        self.lines(Note::Problem).any(|event| FaultLine::of(event).stalled() == Some(true))
+        let has_stalled =
+            self.lines(Note::Problem).any(|event| FaultLine::of(event).stalled() == Some(true));
+        let has_unserved =
+            FinalRequests::of(&self.history).is_some_and(|it| !it.unserved.is_empty());
+        (has_stalled || has_unserved)
             && self.check(recovery::NAME).is_some_and(|it| it.verdict != Verdict::Valid)
     }
 

@@ -21,11 +21,11 @@ fn compose_example_passes_and_finds_the_stale_reads_of_an_isolated_node() {
     engine.run(&["docker", "compose", "up", "--detach"]);
 
     let output = storm(&engine, &[], 0, &["3 faults with effect, all healed"]);
-    assert!(output.contains(&format!("faultline: warning: {UNSEEN}")), "{output}");
+    assert!(output.contains(UNSEEN), "{output}");
     assert!(!output.contains("back early"), "{output}");
     for stored in ["verdict.json", "report.html"] {
         let stored = engine.place.read(&format!("runs/latest/{stored}"));
-        assert!(stored.contains(&format!("WARNING (f1): {UNSEEN}")), "{stored}");
+        assert!(stored.contains(UNSEEN), "{stored}");
     }
 
     let partition = "faults=[{ at: 1s, for: 4s, all_of: [partition: { isolate: db-3 }] }]";
@@ -50,8 +50,8 @@ fn kill_ends_when_systemd_restarts_the_unit() {
     let only_kill = |system: String| system.replace(" && sudo systemctl stop db", "");
     let Some(engine) = machines(only_kill) else { return };
     let kill = "faults=[{ at: 500ms, for: 8s, all_of: [kill: { node: db-2 }] }]";
-    let words = ["it was back early", "WARNING (f1): db-2 was back before the end of the kill"];
-    storm(&engine, &["duration=9s", kill], 0, &words);
+    let words = ["it was back early", "warnings: db-2 was back before the end of the kill"];
+    storm(&engine, &["duration=9s", kill], 3, &words);
     let returned = &engine.place.end_of("f1")["nodes"][0]["returned_ns"];
     assert!(returned.is_u64());
     assert_eq!(&engine.place.json("verdict.json")["faults"][0]["ended"], returned);

@@ -111,8 +111,9 @@ impl FaultInjector {
     /// clients. While any node runs, a client may have turned to that one by itself, and it may
     /// always serve a read from a buffer.
     pub(super) fn serves_without_nodes(&self) -> bool {
-        // A test command may absorb errors, which the check `commands` takes into account.
-        if self.system.system.suite().is_some() {
+        // A test command may absorb errors, which the check `commands` takes into account. In a
+        // simulation no other server exists, and a write may begin at the very time of the fault.
+        if self.system.system.suite().is_some() || self.system.cluster.is_simulated() {
             return false;
         }
         self.is_stopped()

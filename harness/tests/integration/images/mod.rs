@@ -202,7 +202,7 @@ fn power_loss_warns_of_state_outside_the_volume() {
     build(&place, "app.tar", &[], "", config);
     system(&place, "image: 'docker-archive:app.tar'", "ready: { log: up }");
     let fault = "faults: [{ at: 500ms, for: 300ms, all_of: [power_loss: { node: n1 }] }]";
-    place.run(&format!("{WORKLOAD}{fault}"), 0, &["warning: n1 was writing /journal"]);
+    place.run(&format!("{WORKLOAD}{fault}"), 3, &["warnings: n1 was writing /journal"]);
 }
 
 #[test]

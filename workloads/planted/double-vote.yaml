@@ -13,4 +13,5 @@ duration: 5s
 faults:
   - { at: 0s, for: 4s, all_of: [packets: { delay: 50ms }] }
 expect:
+  allow_warnings: [no-write-before-faults]
   recovers_within: 10s

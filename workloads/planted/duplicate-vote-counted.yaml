@@ -30,4 +30,5 @@ faults:
       - messages: { type: [append_entries, heartbeat], delay: 2500ms }
       - messages: { type: request_vote_reply, duplicate: 100%, behind: 10ms }
 expect:
+  allow_warnings: [no-write-before-faults]
   recovers_within: 40s

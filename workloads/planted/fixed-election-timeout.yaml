@@ -13,5 +13,6 @@ duration: 13s
 faults:
   - { at: 0s, for: 12s, all_of: [packets: { delay: 100ms }] }
 expect:
+  allow_warnings: [no-write-before-faults]
   gap_max: 9s
   recovers_within: 10s

@@ -22,4 +22,5 @@ faults:
       - messages: { type: request_vote, delay: 500ms }
   - { at: 5s, for: 200ms, all_of: [kill: { node: n1 }] }
 expect:
+  allow_warnings: [no-write-before-faults]
   recovers_within: 40s

@@ -40,5 +40,6 @@ faults:
   - { at: 8s, for: 100ms, all_of: [kill: { node: n4 }, kill: { node: n5 }] }
   - { at: 9s, for: 100ms, all_of: [kill: { node: n4 }, kill: { node: n5 }] }
 expect:
+  allow_warnings: [no-write-before-faults]
   ok: { read: 1 } # Almost nothing succeeds before the heal: this workload tests votes.
   recovers_within: 40s

@@ -32,7 +32,11 @@ pub fn check(history: &History, demands: &Demands) -> Option<CheckReport> {
     }
     if !matches.violations.is_empty() {
         let lines = counted(matches.violations.len(), "line");
-        let detail = format!("nodes printed {lines} matching a failure pattern");
+        let mut detail = format!("nodes printed {lines} matching a failure pattern");
+        // A pattern of the user's explains itself, and a rule of ours does not.
+        if Note::LogMatch.lines(history).all(|line| NodeLine::of(line).pattern().is_none()) {
+            detail = format!("{}; {lines} in all", matches.violations[0].summary);
+        }
         return Some(CheckReport::invalid(NAME, detail, matches.violations));
     }
     if let Some(unknown) = matches.doubt(NAME) {

@@ -4,7 +4,7 @@ use checker_base::history::{Access, History};
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_run_checks::warnings::{self, OutageLimits};
-use checker_run_checks::{availability, progress};
+use checker_run_checks::{availability, progress, recovery};
 use checker_timeline::demands::ProgressOf;
 
 use super::judgement::Judgement;
@@ -18,6 +18,7 @@ pub(super) fn add(verdict: &mut Judgement, history: &History, run: &Run) {
         tolerated: tolerated_outage(run),
         progress: run.plan.expect.progress,
         is_reported: has_failed(progress::NAME) || has_failed(availability::NAME),
+        has_not_recovered: has_failed(recovery::NAME),
         of_writes: write_limit(run),
     };
     let found = warnings::find(run.degradation(history), &verdict.incidents, limits);

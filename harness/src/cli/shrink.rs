@@ -12,9 +12,7 @@ use clap::Args;
 use faultline_base::console::out;
 use faultline_base::{output_file, sanitize};
 use faultline_search::runner::RunPlan;
-use faultline_search::shrink::{
-    Failure, Found, Journal, Reproduction, Shrinker, unchecked_outage, wanted, words,
-};
+use faultline_search::shrink::{Failure, Found, Journal, Reproduction, Shrinker, wanted, words};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -83,10 +81,7 @@ fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, BTreeSet<String>), St
     }
 
     let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
-    let violations = match unchecked_outage(&run_verdict) {
-        Some(outage) if arguments.violation.is_none() => [outage].into(),
-        _ => wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?,
-    };
+    let violations = wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
     Ok((stored_run, violations))
 }
 

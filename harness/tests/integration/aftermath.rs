@@ -41,7 +41,7 @@ fn system_that_stays_slow_misses_recovers_to() {
     let Some(place) = server("slow", 1, "kind: set-full") else { return };
     check(&place, &run, 1, &["FAIL  recovery", "stayed below its baseline for"]);
     let Some(place) = server("none", 1, "kind: set-full") else { return };
-    check(&place, &run, 0, &["back at 50 % or more of the baseline"]);
+    check(&place, &run, 0, &["back at 50 %"]);
 }
 
 #[test]
@@ -80,7 +80,8 @@ fn divergence_is_found_although_a_restart_repairs_it() {
 #[test]
 fn replica_that_stands_still_has_a_warning() {
     let Some(place) = server("stuck", 3, "kind: set-full") else { return };
-    check(&place, &["run", "w.yaml"], 0, &["n3 applied no entry", "[stuck-replica]"]);
+    check(&place, &["run", "w.yaml"], 3, &["n3 applied no entry", "[stuck-replica]"]);
+    check(&place, &["bundle", "runs/latest", "--out=stuck.tar.gz"], 0, &["stuck.tar.gz"]);
 }
 
 #[test]

@@ -43,6 +43,11 @@ impl Case {
         Self { more, ..self }
     }
 
+    /// Otherwise most outcomes may be unknown.
+    fn with_refusals(self) -> Self {
+        Self { more: self.more + "expect: { allow_warnings: [unknown-outcomes] }\n", ..self }
+    }
+
     fn with_digest(self, path: &str) -> Self {
         let digest = format!("digest: {{ http: {{ url: 'URL/{path}' }}, value: text }}\nclients:");
         Self { edit: ("clients:", digest), ..self }
@@ -70,9 +75,9 @@ impl Case {
 #[test]
 fn system_must_work_at_the_end_and_followers_may_refuse() {
     let cases = [
-        (Case::new("read-only", 1).with_fault("kill"), 3, "served no write after the heal"),
+        (Case::new("read-only", 1).with_fault("kill"), 3, "never served a write again"),
         (Case::new("broken-follower", 3), 3, "n3 served no request"),
-        (Case::new("followers-refuse", 3), 0, ""),
+        (Case::new("followers-refuse", 3).with_refusals(), 0, ""),
     ];
     concurrently(&cases, |(case, code, words)| case.expect(*code, &[words]));
 }

@@ -146,7 +146,7 @@ fn warning_keeps_its_run_and_is_new_and_then_known() {
         place.read(&format!("nights/{number}/report.html"))
     };
     let name = "warning: no-write-before-faults";
-    let page = night(1, &[&format!("new: {name}"), "UNKNOWN  1 with a warning"]);
+    let page = night(1, &[&format!("new: {name}"), "UNKNOWN  1 unknown"]);
     assert!(page.contains("1 new failure; ") && page.contains("Report of a run"), "{page}");
     assert_eq!(page.matches("start a fault later").count(), 1, "{page}");
     let page = night(2, &[&format!("known: {name}")]);

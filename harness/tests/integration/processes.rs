@@ -167,7 +167,7 @@ fn an_upgrade_that_does_not_start_is_taken_back_and_proves_nothing() {
         &place,
         &["run", "w.yaml", "--next-bin", &broken],
         3,
-        &["the next version did not start"],
+        &["may refuse the data of another version"],
     );
     let value = &place.end_of("f1");
     assert!(value["effective"] == false && value["healed"] == true, "{value}");

@@ -153,7 +153,7 @@ fn every_swarm_workload_accepts_a_system_without_a_leader() {
 #[test]
 fn report_says_what_a_swarm_replaced() {
     let Some(place) = toy_with("") else { return };
-    let faults = "swarm: true\nfaults: [{ at: 0s, for: 300ms, all_of: [pause: { node: leader }] }]";
+    let faults = "swarm: true\nfaults: [{ at: 1s, for: 300ms, all_of: [pause: { node: leader }] }]";
     let report = place.run(&place.read("toy.yaml").replace("faults: none", faults), 0, &[]);
     let words = "the system has no leader, so `leader` and `follower` meant `any`";
     assert!(unwrapped(&report).contains(words), "{report}");

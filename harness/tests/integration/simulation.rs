@@ -223,7 +223,8 @@ fn run_ends_when_every_kind_of_operation_has_succeeded() {
         "system: { kind: raft, nodes: 3, first_election_timeout: 3s }\n\
          clients: { count: 2, rate: 20/s }\n\
          workload: { kind: register, keys: 1, mix: { read: 9, write: 1 } }\nduration: 1s\n\
-         faults: [{ at: 100ms, for: 500ms, all_of: [ kill: { node: n1 } ] }]\n",
+         faults: [{ at: 100ms, for: 500ms, all_of: [ kill: { node: n1 } ] }]\n\
+         expect: { allow_warnings: [no-write-before-faults] }\n",
     );
     check(
         &place,

@@ -21,8 +21,8 @@ clients:
 "#;
 
 #[test]
-fn client_may_take_zero_for_none_but_a_server_that_hides_it_is_unknown() {
-    for (zero, code) in [("0", 0), ("null", 3)] {
+fn hidden_zero_is_unknown_and_only_a_warning_if_the_client_may_hide_it() {
+    for (zero, is_warning) in [("0", true), ("null", false)] {
         let place = Place::new();
         let file = place.file("register", "0\n");
         place.file("w.yaml", WORKLOAD);
@@ -30,7 +30,7 @@ fn client_may_take_zero_for_none_but_a_server_that_hides_it_is_unknown() {
             "system.yaml",
             &SYSTEM.replace("ZERO", zero).replace("FILE", file.to_str().unwrap()),
         );
-        check(&place, &["run", "w.yaml", "--seed=1"], code, &["workload.zero"]);
-        assert_eq!(place.read("runs/latest/verdict.json").contains("zero-as-missing"), code == 0);
+        check(&place, &["run", "w.yaml", "--seed=1"], 3, &["workload.zero"]);
+        assert_eq!(place.read("runs/latest/verdict.json").contains("zero-as-missing"), is_warning);
     }
 }

@@ -22,7 +22,8 @@ pub(super) fn timeouts_before_faults(run: &Run<'_>, host: &Host) -> Vec<String> 
 
 /// Timeouts are unknown outcomes too, but need other advice.
 pub(super) fn unknown_outcomes(run: &Run<'_>, host: &Host) -> Vec<String> {
-    if host.has_slowed("drive") || unknown_outcomes::timeouts_before_faults(run.history).is_some() {
+    let has_timeouts = unknown_outcomes::timeouts_before_faults(run.history).is_some();
+    if host.has_slowed("drive") || has_timeouts || run.limits.has_not_recovered {
         return Vec::new();
     }
     Vec::from_iter(unknown_outcomes::of_most_operations(run.history, run.incidents))

@@ -27,7 +27,7 @@ pub const NAME: &str = "warnings";
 
 /// What to do about an outage, which is a violation only under a limit that the workload states.
 const STATE_LIMIT: &str = "look for the cause with `faultline logs`; if the system may take so \
-    long, state its limit with `expect.recovers_within`";
+    long, allow that with `expect.recovers_within`";
 
 /// A reason for a warning or a note.
 struct Row {
@@ -71,8 +71,8 @@ const WARNINGS: &[Row] = &[
     Row {
         kind: Kind::WriteOutage,
         find: Find::OutageOfClients(outages::write_outage),
-        advice: "look for the cause with `faultline logs`; if the system may take so long, state its \
-                 limit with `expect.progress`",
+        advice: "look for the cause with `faultline logs`; if the system may take so long, allow \
+                 that with `expect.progress`",
     },
     Row {
         kind: Kind::WriteOutage,
@@ -188,6 +188,8 @@ pub struct OutageLimits {
     pub progress: Option<ProgressLimit>,
     /// Whether a check has reported an outage already.
     pub is_reported: bool,
+    /// Whether the system did not serve in the end, which says more than the outcomes do.
+    pub has_not_recovered: bool,
     /// The shortest limit within which writes must return.
     pub of_writes: Option<u64>,
 }

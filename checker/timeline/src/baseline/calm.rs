@@ -87,11 +87,12 @@ impl Calm {
     }
 
     /// Whether the incident before it has ended. If the next fault left no time for a proof, one
-    /// good window is enough, unless the system had served badly for longer than a proof takes.
+    /// good window is enough, unless the system had served badly for longer than a proof takes, or
+    /// some group still does.
     pub fn has_recovered(&self) -> bool {
         let had_no_trouble = self.below.is_empty() && self.successes == 0 && !self.is_in_doubt;
         let was_brief = self.proof_needed() <= 2 * PROOF_MIN;
-        self.is_back() || had_no_trouble || self.has_good_window && was_brief
+        self.is_back() || had_no_trouble || self.has_good_window && was_brief && !self.has_suspect
     }
 
     /// Whether the limit for recovery goes on after a rest. A moment between two rests, without a

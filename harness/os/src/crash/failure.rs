@@ -12,16 +12,21 @@ use super::signature::pattern;
 
 const ASSERTION: &str = r#"(?x-u)
     \bAssertionError\b                                          # Python, Java, Node.js
-  | (?i:\bassertion(?:\ [`'"](?u:.*)['"`])?\ fail(?:ed|ure)\b)       # C, Rust, Redis, InnoDB
+  | (?i:\bassertion(?:\ [`'"](?u:.*)['"`])?\ fail(?:ed|ure)\b)  # C, Rust, Redis, InnoDB
   | \bAssertion\ (?u:‘.*’)\ failed
+  | \{assert[A-Za-z]*,                                          # Erlang
+  | \b(?:(?:Fatal|Tripwire)\ assertion|Invariant\ failure)\b    # MongoDB
   | \bTRAP:\ (?:failed\ Assert|FailedAssertion)\(               # PostgreSQL
   | \.\w+:[0-9]+\]\ Check\ failed:                              # glog
 "#;
 const PANIC: &str = r#"(?x-u)
     \bpanicked\ at\b                                            # Rust
-  | (?:^|[[:ascii:]&&[^\w-]]) (?:
+  | (?:^|(?u:[^A-Za-z0-9_-])) (?:
         panic (?::\ |\ serving\ |\ recovered)                   # Go
       | level "? [=:] \ ? "? (?i:panic) \b                      # its loggers
+    )
+  | \bruntime\ error:\ (?:                                      # its runtime, also if recovered
+        invalid\ memory\ address | (?:index|slice\ bounds)\ out\ of\ range | integer\ divide
     )
   | \bPANIC:\                                                   # PostgreSQL
 "#;
@@ -112,6 +117,9 @@ mod tests {
             ("panic: no vote", "a panic"),
             ("ERROR:root:panic: no vote", "a panic"),
             ("[Recovery] panic recovered:", "a panic"),
+            (r#"{"panic":"runtime error: index out of range [3]"}"#, "a panic"),
+            ("terminated with reason: {assertEqual,[{module,log}]}", "a failed assertion"),
+            (r#"{"c":"ASSERT","msg":"Invariant failure"}"#, "a failed assertion"),
             (r#"{"level": "PANIC", "msg": "no vote"}"#, "a panic"),
             (r"\u001B[31mAssertionError", "a failed assertion"),
             ("#033[31mAssertionError", "a failed assertion"),

@@ -1,8 +1,8 @@
 //! Asks the healed system, on purpose, for all that has worked before.
 //!
 //! For example, one key of fifty rejects every write after a restart. The random clients may never
-//! write it again. So after the final reads, new clients send each kind of operation, a write of
-//! each written key, and to each node what it should serve. They repeat each until the limit.
+//! write it again. So after the final reads, new clients send each kind of operation that has
+//! worked on each key, and to each node what it should serve. They repeat each until the limit.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -79,7 +79,7 @@ impl ClientPool {
             recorder: self.recorder.clone(),
             limit,
             nodes: nodes.iter().map(|node| node.name.clone()).collect(),
-            keys: examples.writes.keys().cloned().collect(),
+            keys: examples.keys.keys().cloned().collect(),
             next_value: AtomicI64::new(workload.workload.greatest_initial() + VALUE_OFFSET),
             waiting: Mutex::new(of_any_node),
             result: Mutex::default(),
@@ -106,13 +106,15 @@ impl ClientPool {
 }
 
 fn of_any_node(examples: &Examples) -> VecDeque<Request> {
-    let of_parts = examples.parts.iter().map(|((key, _), operation)| (key, operation));
-    let of_keys = examples.writes.iter().chain(of_parts).map(|(key, write)| Request {
-        operation: write.clone(),
-        place: Place::Key { key: key.clone() },
-    });
+    let mut requests = VecDeque::new();
+    for (key, usages) in &examples.keys {
+        let place = Place::Key { key: key.clone() };
+        let operations = usages.values().cloned();
+        requests.extend(operations.map(|operation| Request { operation, place: place.clone() }));
+    }
     let of_kinds = examples.kinds.values().cloned();
-    of_kinds.map(|operation| Request { operation, place: Place::Anywhere }).chain(of_keys).collect()
+    requests.extend(of_kinds.map(|operation| Request { operation, place: Place::Anywhere }));
+    requests
 }
 
 fn of_node(node: &ServingNode, examples: &Examples) -> Vec<Request> {
@@ -173,7 +175,11 @@ impl Requests {
             }
             tokio::time::sleep(PAUSE).await;
         }
-        self.result().unserved.push(self.unserved(request, from, errors));
+        let unserved = self.unserved(request, from, errors);
+        let mut result = self.result();
+        // The check reports the first one, and a key says more than its kind.
+        let place = if unserved.place == Place::Anywhere { result.unserved.len() } else { 0 };
+        result.unserved.insert(place, unserved);
         false
     }
 
@@ -194,13 +200,12 @@ impl Requests {
         if let Some((_, written)) = operation.written_mut() {
             *written = value;
         }
-        // An empty account may refuse to pay, and look like one that is broken.
-        if let Action::Transfer { from, to, .. } = &mut operation.action
-            && round % 2 == 1
-        {
-            std::mem::swap(from, to);
-        }
         client.turn_to(Some(node));
+        if let Action::Transfer { from, to, amount } = operation.action {
+            // An empty account refuses to pay, which would say nothing about it.
+            let action = Action::Transfer { from: to, to: from, amount };
+            client.attempt_unrecorded(Operation { key: operation.key.clone(), action }).await;
+        }
         if let Action::Cas { new, .. } = &mut operation.action {
             *new = value;
             // Even a read-only key refuses a wrong value, so learn the right one.

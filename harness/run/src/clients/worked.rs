@@ -15,42 +15,43 @@ pub(crate) struct Worked(Mutex<Examples>);
 pub(super) struct Examples {
     /// One of each kind.
     pub(super) kinds: BTreeMap<&'static str, Operation>,
-    /// A write of each key.
-    pub(super) writes: BTreeMap<String, Operation>,
-    /// For keys that one write does not cover: a transfer for each account of a bank, and each
-    /// operation of a custom object. They are stored by their key, and that account or name.
-    pub(super) parts: BTreeMap<(String, String), Operation>,
+    /// For each key, one of each way in which it was used.
+    pub(super) keys: BTreeMap<String, BTreeMap<Usage, Operation>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Usage {
+    Kind(&'static str),
+    /// An account of a bank has paid, or was paid.
+    Debit(u32),
+    Credit(u32),
 }
 
 impl Worked {
     /// Notes a success. Queues, locks, leases and streams have a final phase of their own.
     pub(super) fn note(&self, operation: &Operation) {
         let mut examples = self.lock();
+        let key = operation.key.as_deref();
         match &operation.action {
-            Action::Write(_)
+            Action::Read { .. }
+            | Action::Write(_)
             | Action::Cas { .. }
             | Action::Add(_)
             | Action::Insert { .. }
-            | Action::Remove(_) => {
-                examples.add_kind(operation);
-                if let Some(key) = &operation.key {
-                    examples.add_write(key, || operation.clone());
-                }
-            }
-            Action::Read { .. }
-            | Action::ReadAccounts(_)
+            | Action::Remove(_)
             | Action::Contains(_)
+            | Action::ReadAccounts(_)
             | Action::Generate
-            | Action::Echo(_) => examples.add_kind(operation),
-            Action::Call { f, .. } => examples.add_part(f.to_string(), operation),
+            | Action::Echo(_)
+            | Action::Call { .. } => examples.add(operation.f(), key, operation),
             Action::Transfer { from, to, .. } => {
-                // The account that got the money can pay some of it back.
-                let action = Action::Transfer { from: *to, to: *from, amount: 1 };
-                let back = Operation { key: operation.key.clone(), action };
-                examples.add_part(from.to_string(), &back);
-                examples.add_part(to.to_string(), &back);
+                let action = Action::Transfer { from: *from, to: *to, amount: 1 };
+                let transfer = Operation { key: operation.key.clone(), action };
+                examples.add(operation.f(), None, &transfer);
+                examples.add_usage(key, Usage::Debit(*from), &transfer);
+                examples.add_usage(key, Usage::Credit(*to), &transfer);
             }
-            Action::Transaction(steps) => examples.add_transaction(steps),
+            Action::Transaction(steps) => steps.iter().for_each(|step| examples.add_step(step)),
             _ => {}
         }
     }
@@ -61,7 +62,9 @@ impl Worked {
         let mut examples = self.lock().clone();
         if let Some(object) = &workload.workload.custom {
             examples.kinds.retain(|f, _| !object.has_condition(f));
-            examples.parts.retain(|(_, f), _| !object.has_condition(f));
+            for usages in examples.keys.values_mut() {
+                usages.retain(|_, operation| !object.has_condition(operation.f()));
+            }
         }
         examples
     }
@@ -72,40 +75,28 @@ impl Worked {
 }
 
 impl Examples {
-    fn add_kind(&mut self, operation: &Operation) {
-        self.kinds.entry(operation.f()).or_insert_with(|| operation.clone());
+    fn add(&mut self, kind: &'static str, key: Option<&str>, operation: &Operation) {
+        self.kinds.entry(kind).or_insert_with(|| operation.clone());
+        self.add_usage(key, Usage::Kind(kind), operation);
     }
 
-    fn add_write(&mut self, key: &str, write: impl FnOnce() -> Operation) {
-        if !self.writes.contains_key(key) {
-            self.writes.insert(key.into(), write());
+    fn add_usage(&mut self, key: Option<&str>, usage: Usage, operation: &Operation) {
+        if let Some(key) = key {
+            let usages = self.keys.entry(key.into()).or_default();
+            usages.entry(usage).or_insert_with(|| operation.clone());
         }
     }
 
-    fn add_part(&mut self, part: String, operation: &Operation) {
-        self.add_kind(operation);
-        if let Some(key) = &operation.key {
-            self.parts.entry((key.clone(), part)).or_insert_with(|| operation.clone());
-        }
-    }
-
-    /// Each step is asked for alone, so that a failure names its key. A transaction that only reads
-    /// is of the kind `read`, which a replica may serve.
-    fn add_transaction(&mut self, steps: &[Micro]) {
-        for step in steps {
-            match step {
-                Micro::Write { key, .. } | Micro::Append { key, .. } => {
-                    self.kinds.entry("txn").or_insert_with(|| alone(step));
-                    self.add_write(key, || alone(step));
-                }
-                Micro::Read { .. } | Micro::Scan(_) => {
-                    self.kinds.entry("read").or_insert_with(|| alone(step));
-                }
+    /// Each step of a transaction is asked for alone, so that a failure names its key. One that
+    /// only reads is of the kind `read`, which a replica may serve.
+    fn add_step(&mut self, step: &Micro) {
+        let alone = Operation { key: None, action: Action::Transaction(vec![step.clone()]) };
+        match step {
+            Micro::Write { key, .. } | Micro::Append { key, .. } => {
+                self.add("txn", Some(key), &alone);
             }
+            Micro::Read { key, .. } => self.add("read", Some(key), &alone),
+            Micro::Scan(_) => self.add("read", None, &alone),
         }
     }
-}
-
-fn alone(step: &Micro) -> Operation {
-    Operation { key: None, action: Action::Transaction(vec![step.clone()]) }
 }

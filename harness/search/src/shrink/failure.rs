@@ -35,12 +35,18 @@ impl Failure {
     }
 }
 
-/// Returns the violations to look for: the first one, or those that the user names.
+/// Returns the violations to look for: the first one, or those that the user names. A run without
+/// any may have an outage.
 pub fn wanted(
     run_verdict: &Judgement,
     stored: &Judgement,
     named: Option<&str>,
 ) -> Result<BTreeSet<String>, String> {
+    if let Some(outage) =
+        super::reproduction::unchecked_outage(run_verdict).filter(|_| named.is_none())
+    {
+        return Ok([outage].into());
+    }
     let known = run_verdict.fingerprints();
     let first = run_verdict.first_fingerprint();
     let first = first.ok_or("the run has no violation to reproduce")?;

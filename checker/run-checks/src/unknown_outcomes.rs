@@ -133,11 +133,11 @@ mod tests {
 
     #[test]
     fn timeouts_are_an_overload_only_after_slow_successes() {
-        let slow = writes(900, "info write 2 timed out");
+        let slow = writes(900, "info write 2");
         let message = timeouts_before_faults(&slow).unwrap();
         assert_eq!(message, "20 of 21 requests timed out before any fault");
         assert!(is_overloaded(&slow));
-        assert!(!is_overloaded(&writes(2, "info write 2 timed out")));
+        assert!(!is_overloaded(&writes(2, "info write 2")));
         assert!(!is_overloaded(&writes(900, "ok write 2")));
     }
 

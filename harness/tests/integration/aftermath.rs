@@ -81,7 +81,7 @@ fn divergence_is_found_although_a_restart_repairs_it() {
 fn replica_that_stands_still_has_a_warning() {
     let Some(place) = server("stuck", 3, "kind: set-full") else { return };
     check(&place, &["run", "w.yaml"], 3, &["n3 applied no entry", "[stuck-replica]"]);
-    check(&place, &["bundle", "runs/latest", "--out=stuck.tar.gz"], 0, &["stuck.tar.gz"]);
+    check(&place, &["bundle", "runs/latest", "--output=stuck.tar.gz"], 0, &["stuck.tar.gz"]);
 }
 
 #[test]

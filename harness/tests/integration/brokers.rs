@@ -70,6 +70,8 @@ fn job_that_a_live_worker_has_fetched_and_never_seen_is_stuck() {
     place.file("fetches.yaml", LOST_FETCHES);
     let run = ["run", "fetches.yaml", "--seed", "1"];
     check(&place, &run, 1, &["FAIL  delivery", "was stuck with a live consumer"]);
+    let without_limit = [&run[..], &["--set", "expect={}"]].concat();
+    check(&place, &without_limit, 3, &["UNKNOWN  delivery", "expect.redelivers_within"]);
     let careful = ["--set", "system.with.worker=careful"];
     check(&place, &[&run[..], &careful].concat(), 0, &["PASS"]);
 }

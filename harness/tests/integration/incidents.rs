@@ -135,7 +135,6 @@ fn warning_makes_a_run_unknown_for_every_command_and_report() {
     }
     check(&place, &["check", "runs/latest", "--quiet"], 3, &[WARNING]);
     check(&place, &["runs"], 0, &["undecided"]);
-    check(&place, &["replay", "runs/latest"], 3, &[WARNING]);
     check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 3, &[WARNING]);
     check(&place, &["merge", "campaign", "--out=all"], 3, &[WARNING]);
     assert!(place.read("all/junit.xml").contains("<error"));
@@ -152,4 +151,5 @@ fn warning_makes_a_run_unknown_for_every_command_and_report() {
     assert_eq!(output.status.code(), Some(3), "{}", text(&output));
     assert!(text(&output).contains(" file=w.yaml"), "{}", text(&output));
     assert!(place.path().join("runs/latest/data/n1").exists(), "a red run keeps its data");
+    check(&place, &["replay", "runs/latest"], 3, &[WARNING]);
 }

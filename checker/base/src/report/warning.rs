@@ -22,7 +22,7 @@ pub struct Warning {
     pub slow_host: bool,
 }
 
-/// The kinds of warnings and notes. A name never changes, and `faultline explain` prints its comment.
+/// The kinds of warnings and notes. A name never changes, and `explain` prints its comment.
 #[derive(
     Clone,
     Copy,

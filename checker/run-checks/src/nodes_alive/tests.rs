@@ -223,7 +223,8 @@ fn release_that_does_not_start_is_unknown_if_it_refuses_and_a_violation_if_it_cr
     let check = |status: &str| {
         let failure = format!(r#"{{"status":"{status}","log":["format 2 is too new"]}}"#);
         let value = format!(r#"{{"nodes":[{{"node":"n2","did_not_start":{failure}}}]}}"#);
-        check(vec![Event { stage: Some(Stage::End), ..nemesis("end-upgrade", &value) }])
+        let upgrade = nemesis("upgrade", r#"{"nodes":[{"node":"n2"}]}"#);
+        check(vec![upgrade, Event { stage: Some(Stage::End), ..nemesis("end-upgrade", &value) }])
     };
     let refused = check("exit status: 1");
     assert_eq!(refused.verdict, Verdict::Unknown, "{refused:?}");

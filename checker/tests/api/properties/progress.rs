@@ -297,7 +297,7 @@ fn leader_whose_disk_hangs_must_be_replaced_and_a_slow_one_is_unknown() {
     let hanging = outage(json!({ "stall": true }));
     assert_eq!(progress(&hanging).unwrap().verdict, Verdict::Invalid);
     let slow = outage(json!({ "delay": "100ms" }));
-    assert_eq!(progress(&slow).unwrap().verdict, Verdict::Valid);
+    assert_eq!(slow.verdict, Verdict::Unknown);
     assert!(slow.warnings.iter().any(|it| it.kind.name() == "write-outage"), "{slow:#?}");
 }
 

@@ -149,7 +149,7 @@ fn warning_makes_a_run_unknown_for_every_command_and_report() {
     let mut run = place.faultline(&["run", "w.yaml", "--compress"]);
     let output = run.env("GITHUB_ACTIONS", "true").output().unwrap();
     assert_eq!(output.status.code(), Some(3), "{}", text(&output));
-    assert!(text(&output).contains(" file=w.yaml"), "{}", text(&output));
+    assert!(text(&output).contains("::warning file="), "{}", text(&output));
     assert!(place.path().join("runs/latest/data/n1").exists(), "a red run keeps its data");
     check(&place, &["replay", "runs/latest"], 3, &[WARNING]);
 }

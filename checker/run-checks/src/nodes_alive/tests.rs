@@ -229,6 +229,6 @@ fn release_that_does_not_start_is_unknown_if_it_refuses_and_a_violation_if_it_cr
     let refused = check("exit status: 1");
     assert_eq!(refused.verdict, Verdict::Unknown, "{refused:?}");
     assert!(refused.detail.contains("format 2 is too new"), "{refused:?}");
-    let crashed = check("signal: 11 (SIGSEGV)");
+    let crashed = check("signal 11");
     assert_eq!(crashed.verdict, Verdict::Invalid, "{crashed:?}");
 }

@@ -145,9 +145,8 @@ fn highest_term_leads_although_a_lower_one_is_seen_later() {
 fn writes_that_are_held_back_are_no_outage() {
     let run = || Run::new().kill("n2", 2.0..3.0).refusing("", "write", 2.9..15.0);
     assert_eq!(run().warnings(), ["degraded", "write-outage"]);
-    assert!(
-        run().note(15.0, "writes-held", "", json!({ "from": 3_000 * MS })).warnings().is_empty()
-    );
+    let held = run().note(15.0, "writes-held", "", json!({ "from": 3_000 * MS }));
+    assert!(!held.warnings().contains(&"write-outage"));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::{EndCause, FaultLine, NodeLine, Note, is_lasting, reports_memory_erro
 use crate::history::{Event, Stage};
 
 pub(crate) fn upgrade(event: &mut Event) {
-    separate_notes(&mut event.value);
+    add_notes(&mut event.value);
     if Note::NodeDied.is(event) || Note::NodeExited.is(event) {
         add_end_cause(&mut event.value);
     } else if Note::Unsupported.is(event) {
@@ -28,10 +28,10 @@ pub fn is_note_today(warning: &str) -> bool {
         .any(|text| warning.contains(text))
 }
 
-fn separate_notes(line: &mut Value) {
-    let Some(Value::Array(warnings)) = line.get_mut("warnings") else { return };
+fn add_notes(line: &mut Value) {
+    let warnings = line["warnings"].as_array().into_iter().flatten();
     let notes =
-        Vec::from_iter(warnings.extract_if(.., |it| it.as_str().is_some_and(is_note_today)));
+        Vec::from_iter(warnings.filter(|it| it.as_str().is_some_and(is_note_today)).cloned());
     if !notes.is_empty() {
         line["notes"] = notes.into();
     }
@@ -115,6 +115,6 @@ mod tests {
     fn power_loss_that_tore_nothing_has_a_note() {
         let [note, warning] = ["the power loss found no unsynced write to tear", "n1 was back"];
         let line = upgraded("restart", json!({ "warnings": [note, warning] }));
-        assert_eq!(line, json!({ "warnings": [warning], "notes": [note] }));
+        assert_eq!(line, json!({ "warnings": [note, warning], "notes": [note] }));
     }
 }

@@ -33,7 +33,12 @@ pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
 
 /// Returns the warnings that faults have given about themselves, each text once.
 pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
-    distinct(run.history.nemesis().iter().flat_map(|line| FaultLine::of(line).warnings()))
+    let mut warnings =
+        distinct(run.history.nemesis().iter().flat_map(|line| FaultLine::of(line).warnings()));
+    // A stored line may have the same text as both.
+    let notes = notes_of_faults(run);
+    warnings.retain(|warning| !notes.contains(warning));
+    warnings
 }
 
 /// The same for their notes.

@@ -55,7 +55,7 @@ impl Comparison {
     pub(super) fn add_without_baseline(&mut self, window: &Window) -> bool {
         let all = window.tally(&Group::All);
         self.calm.add_window(window.to, all.served, false, None);
-        let is_typical = self.has_served || all.served > all.errors;
+        let is_typical = self.has_served || all.served > 0 && all.errors == 0;
         self.has_served |= all.served > 0;
         is_typical
     }
@@ -156,12 +156,13 @@ impl Comparison {
         Some(series.from)
     }
 
-    /// Whether a kind of operation, or a group that always succeeded, has failed lately, or a node
-    /// has been slow. More operations will decide.
+    /// Whether a group has failed more than before lately, or a node has been slow. More operations
+    /// will decide. Among many keys one always has by chance, so a key counts only if it had no
+    /// error.
     fn has_suspect(&self, now: u64, baseline: &Baseline) -> bool {
         let mut recent = self.series.iter().filter(|(_, series)| now - series.to < RATE_PERIOD);
         recent.any(|((measure, group), _)| match measure {
-            Measure::Errors => matches!(group, Group::Kind(_)) || baseline.is_flawless(group),
+            Measure::Errors => !matches!(group, Group::Key { .. }) || baseline.is_flawless(group),
             Measure::Latency => matches!(group, Group::Node { .. }),
             Measure::Rate | Measure::Successes => false,
         })

@@ -284,6 +284,17 @@ fn clients_go_on_while_a_rare_key_has_only_failed() {
 }
 
 #[test]
+fn clients_go_on_while_a_node_fails_more_than_before() {
+    let server = |it: &Asked| {
+        let is_bad_moment = it.number == 20 || it.time > HEAL && it.number % 8 < 2;
+        fails_if(it.node == "n1" && it.kind == "read" && is_bad_moment)
+    };
+    let clients = ["n1"].into_iter().chain(["n2"; 9]).collect();
+    let calms = Scenario { clients, end: 7.0, ..Scenario::new() }.calms(server);
+    assert!(calms[1].shortfalls.is_empty() && calms[1].needs_more_operations());
+}
+
+#[test]
 fn successes_count_at_a_follower_that_nobody_had_asked() {
     let leader = |node, term| json!({ "f": "leader", "node": node, "value": { "term": term } });
     let scenario = Scenario::new().line(0.0, leader("n1", 1)).line(4.5, leader("n2", 2));

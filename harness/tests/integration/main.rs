@@ -12,6 +12,7 @@ mod engines;
 mod evidence;
 mod existing_clusters;
 mod failover;
+mod final_requests;
 mod first_gate;
 mod host_network;
 mod images;

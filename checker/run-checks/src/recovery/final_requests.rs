@@ -50,7 +50,7 @@ fn judge(
     let limit = within.as_nanos() as u64;
     let waited = to.saturating_sub(*from);
     if let Some(why) = why_unable(history, heal) {
-        return CheckReport::new(NAME, Verdict::Unknown, why);
+        return CheckReport::new(NAME, Verdict::Unknown, format!("{what}, but {why}"));
     }
     if waited < limit {
         let detail = format!("{what}, but the run gave up after {}", duration(waited));

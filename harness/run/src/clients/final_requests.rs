@@ -12,6 +12,7 @@ use std::time::Duration;
 use checker::history::operation_kind;
 use checker::timeline::final_requests::{FinalRequests, Place, Unserved};
 use faultline_base::recorder::{Line, Recorder};
+use faultline_spec::objects::ObjectFile;
 use faultline_spec::plan::{Action, Operation};
 use faultline_spec::workload::Workload;
 use faultline_systems::Outcome;
@@ -52,7 +53,7 @@ struct Requests {
     /// The nodes that may be asked.
     nodes: Vec<String>,
     keys: Vec<String>,
-    /// A unique index may refuse a value that an earlier attempt has written.
+    object: Option<Arc<ObjectFile>>,
     next_value: AtomicI64,
     /// The requests that any node may serve.
     waiting: Mutex<VecDeque<Request>>,
@@ -80,6 +81,7 @@ impl ClientPool {
             limit,
             nodes: nodes.iter().map(|node| node.name.clone()).collect(),
             keys: examples.keys.keys().cloned().collect(),
+            object: workload.workload.custom.clone(),
             next_value: AtomicI64::new(workload.workload.greatest_initial() + VALUE_OFFSET),
             waiting: Mutex::new(of_any_node),
             result: Mutex::default(),
@@ -121,6 +123,19 @@ fn of_node(node: &ServingNode, examples: &Examples) -> Vec<Request> {
     let place = Place::Node { node: node.name.clone(), incarnation: node.incarnation };
     let owed = node.kinds.iter().filter_map(|kind| examples.kinds.get(kind.as_str()));
     owed.map(|operation| Request { operation: operation.clone(), place: place.clone() }).collect()
+}
+
+/// Returns what must precede an action so that it has to change the data. An empty account refuses
+/// to pay, and a register refuses a wrong old value, even if they are read-only.
+fn preparation(action: &Action) -> Option<Action> {
+    match *action {
+        Action::Transfer { from, to, amount } => {
+            Some(Action::Transfer { from: to, to: from, amount })
+        }
+        Action::Cas { .. } => Some(Action::Read { missing: Value::Null }),
+        Action::Remove(element) => Some(Action::Insert { element, reports_change: true }),
+        _ => None,
+    }
 }
 
 impl Requests {
@@ -196,23 +211,35 @@ impl Requests {
         if !is_about_key && round > 0 && operation.key.is_some() && !self.keys.is_empty() {
             operation.key = Some(self.keys[round % self.keys.len()].clone());
         }
-        let value = self.next_value.fetch_add(1, Ordering::Relaxed);
-        if let Some((_, written)) = operation.written_mut() {
-            *written = value;
-        }
+        self.renew(&mut operation);
         client.turn_to(Some(node));
-        if let Action::Transfer { from, to, amount } = operation.action {
-            // An empty account refuses to pay, which would say nothing about it.
-            let action = Action::Transfer { from: to, to: from, amount };
-            client.attempt_unrecorded(Operation { key: operation.key.clone(), action }).await;
-        }
-        if let Action::Cas { new, .. } = &mut operation.action {
-            *new = value;
-            // Even a read-only key refuses a wrong value, so learn the right one.
-            let action = Action::Read { missing: Value::Null };
+        if let Some(action) = preparation(&operation.action) {
             client.attempt_unrecorded(Operation { key: operation.key.clone(), action }).await;
         }
         client.attempt_unrecorded(operation).await
+    }
+
+    /// Gives an operation a value that none had before. A unique index may refuse an old one, and a
+    /// read-only set has no need to.
+    fn renew(&self, operation: &mut Operation) {
+        if let Some((_, written)) = operation.written_mut() {
+            *written = self.new_value();
+            return;
+        }
+        match (&mut operation.action, &self.object) {
+            (Action::Cas { new: value, .. }, _)
+            | (Action::Insert { element: value, .. } | Action::Remove(value), _) => {
+                *value = self.new_value();
+            }
+            (Action::Call { f, argument }, Some(object)) => {
+                object.renew(f, argument, &mut || self.new_value());
+            }
+            _ => {}
+        }
+    }
+
+    fn new_value(&self) -> i64 {
+        self.next_value.fetch_add(1, Ordering::Relaxed)
     }
 
     fn unserved(

@@ -56,14 +56,14 @@ impl Worked {
         }
     }
 
-    /// Returns the examples. An operation of a custom object that has a condition is none, because
-    /// its server may refuse it like any other request.
+    /// Returns the examples. An operation of a custom object that depends on the state is none,
+    /// because its server may refuse it like any other request.
     pub(super) fn examples(&self, workload: &Workload) -> Examples {
         let mut examples = self.lock().clone();
         if let Some(object) = &workload.workload.custom {
-            examples.kinds.retain(|f, _| !object.has_condition(f));
+            examples.kinds.retain(|f, _| !object.depends_on_state(f));
             for usages in examples.keys.values_mut() {
-                usages.retain(|_, operation| !object.has_condition(operation.f()));
+                usages.retain(|_, operation| !object.depends_on_state(operation.f()));
             }
         }
         examples
@@ -96,7 +96,11 @@ impl Examples {
                 self.add("txn", Some(key), &alone);
             }
             Micro::Read { key, .. } => self.add("read", Some(key), &alone),
-            Micro::Scan(_) => self.add("read", None, &alone),
+            Micro::Scan(_) => {
+                self.add("read", None, &alone);
+                // It may fail for good while plain reads work.
+                self.add("scan", None, &alone);
+            }
         }
     }
 }

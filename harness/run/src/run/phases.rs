@@ -335,7 +335,13 @@ impl TestBed {
             Some(_) => {}
             None if !workload.system.is_reference() => {}
             None => {
-                let members = self.injector.connected_majority();
+                let mut members = self.injector.connected_majority();
+                // A permanent cut of one link leaves two majorities, and the leader may be in the
+                // other.
+                let leader = self.observer.leader().map(|leader| leader.node);
+                members.extend(
+                    leader.filter(|leader| !members.is_empty() && !members.contains(leader)),
+                );
                 let untouched = self.injector.untouched_majority();
                 record_log_positions(
                     &*self.system,

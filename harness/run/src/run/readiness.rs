@@ -67,18 +67,20 @@ impl TestBed {
         stop.run_until_cancelled(self.injector.while_alive(requests)).await;
     }
 
-    /// Lists the nodes that clients use, that run and that no fault touches, the leader first.
+    /// Lists the running nodes that clients use, the likeliest to serve first. One that a permanent
+    /// fault touches owes nothing itself, but it may be the only one that serves.
     fn serving_nodes(&self, workload: &Workload) -> Vec<ServingNode> {
         let cluster = self.injector.cluster();
-        let mut names = self.injector.expected_nodes();
-        names.retain(|name| self.clients.names.contains(name) && cluster.running().contains(name));
+        let expected = self.injector.expected_nodes();
+        let mut names = cluster.running();
+        names.retain(|name| self.clients.names.contains(name));
         let leader = self.observer.leader().map(|leader| leader.node);
-        names.sort_by_key(|name| Some(name) != leader.as_ref());
+        names.sort_by_key(|name| (Some(name) != leader.as_ref(), !expected.contains(name)));
 
         let mut nodes = Vec::new();
         for name in names {
             // The reference node may have left the cluster, and its log position shows more.
-            let kinds = if workload.system.is_reference() {
+            let kinds = if workload.system.is_reference() || !expected.contains(&name) {
                 Vec::new()
             } else {
                 self.recorder.owed_kinds(&name, leaders(workload))

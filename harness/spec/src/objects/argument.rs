@@ -86,6 +86,26 @@ impl Argument {
         }
     }
 
+    pub(super) fn needs_result(&self) -> bool {
+        match self {
+            Self::Seen(_) => true,
+            Self::Fields(fields) => fields.values().any(Self::needs_result),
+            _ => false,
+        }
+    }
+
+    pub(super) fn renew(&self, argument: &mut Value, unique: &mut dyn FnMut() -> i64) {
+        match self {
+            Self::Unique => *argument = unique().into(),
+            Self::Fields(fields) => {
+                for (name, field) in fields {
+                    field.renew(&mut argument[name], unique);
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// Fills in what depends on the client's last result. A part that the result lacks stays null.
     pub(super) fn fill_in(&self, argument: &mut Value, seen: &Value) {
         match self {

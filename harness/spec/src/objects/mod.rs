@@ -22,6 +22,7 @@ use faultline_base::random::stream;
 use faultline_base::sanitize::shortened;
 use serde_json::Value;
 
+use self::argument::Argument;
 pub use self::argument::ArgumentSource;
 pub use self::form::ObjectForm;
 use self::guesses::guesses;
@@ -174,9 +175,18 @@ impl ObjectFile {
         self.operations.iter().filter(|(_, rules)| rules.changes.is_empty()).map(|(name, _)| *name)
     }
 
-    /// Whether the state may forbid an operation.
-    pub fn has_condition(&self, f: &str) -> bool {
-        self.operations.get(f).is_some_and(|rules| rules.when.is_some())
+    /// Whether the state may forbid an operation, or its argument is something that a client saw.
+    pub fn depends_on_state(&self, f: &str) -> bool {
+        self.operations.get(f).is_some_and(|rules| {
+            rules.when.is_some() || rules.argument.as_ref().is_some_and(Argument::needs_result)
+        })
+    }
+
+    /// Replaces the `unique` parts of an argument, so that the operation can be repeated.
+    pub fn renew(&self, f: &str, argument: &mut Value, unique: &mut dyn FnMut() -> i64) {
+        if let Some(own) = self.operations.get(f).and_then(|rules| rules.argument.as_ref()) {
+            own.renew(argument, unique);
+        }
     }
 
     /// Whether the result of an operation is checked or becomes a part of the state, so that it

@@ -2,7 +2,7 @@
 //! assertions, panics, memory errors, and what `logs.convict` adds.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use checker::nemesis::{EndCause, NodeLine, Note};
 use faultline_base::sanitize::{secrets, shortened};
@@ -13,8 +13,9 @@ use faultline_systems::LogRule;
 const LINE_CHARS_MAX: usize = 400;
 /// How many lines are recorded, and how many different crashes.
 const MATCHES_MAX: usize = 10;
-/// Beyond that, one line is recorded in this time. A fault may exempt only the earlier ones.
-const LATER_PAUSE: Duration = Duration::from_secs(5);
+/// Beyond that, one line is recorded in this time. It is short, because a fault may exempt only the
+/// earlier lines.
+const LATER_PAUSE: Duration = Duration::from_millis(100);
 /// The most characters of a message that a suggested pattern has.
 const SUGGESTED_CHARS_MAX: usize = 60;
 
@@ -22,7 +23,9 @@ const SUGGESTED_CHARS_MAX: usize = 60;
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogMatches {
     count: usize,
-    last_recorded: Option<Instant>,
+    /// When the current line was read, and the last one that was recorded, on any one clock.
+    now: Duration,
+    last_recorded: Duration,
     signatures: BTreeSet<String>,
     /// The matches whose crash messages continue on later lines.
     open: Vec<OpenMatch>,
@@ -43,9 +46,11 @@ impl LogMatches {
     pub(super) fn read<'a>(
         &mut self,
         line: &str,
+        now: Duration,
         rule: impl Fn(&str) -> Option<LogRule<'a>>,
         record: &mut impl FnMut(Note, NodeLine) -> Duration,
     ) -> Option<EndCause> {
+        self.now = now;
         let mut worst = None;
         // A pattern may be written for the line as it was printed, or for its plain text.
         let mut of_whole_line = rule(line);
@@ -107,10 +112,10 @@ impl LogMatches {
     ) {
         self.count += 1;
         let line = evidence.line(&shortened(text, LINE_CHARS_MAX));
-        let is_within_limit = self.count <= MATCHES_MAX
-            || self.last_recorded.is_some_and(|time| time.elapsed() >= LATER_PAUSE);
+        let is_within_limit =
+            self.count <= MATCHES_MAX || self.now >= self.last_recorded + LATER_PAUSE;
         if is_within_limit {
-            self.last_recorded = Some(Instant::now());
+            self.last_recorded = self.now;
         }
         let recorded = is_within_limit.then(|| record(Note::LogMatch, line.clone()));
         self.open.extend(message.map(|message| OpenMatch { line, recorded, message }));
@@ -166,7 +171,7 @@ mod tests {
         let mut matches = LogMatches::default();
         let mut lines = Vec::new();
         for text in log.lines() {
-            matches.read(text, &rule, &mut |_, line| {
+            matches.read(text, Duration::ZERO, &rule, &mut |_, line| {
                 lines.push(line);
                 Duration::from_nanos(lines.len() as u64)
             });
@@ -181,6 +186,20 @@ mod tests {
         assert_eq!(lines.len(), 22);
         let last = lines[21].read();
         assert_eq!((last.what(), last.matched_ns()), (Some("AssertionError in f"), Some(21)));
+    }
+
+    #[test]
+    fn flood_of_assertions_does_not_hide_one_that_comes_a_second_later() {
+        let mut matches = LogMatches::default();
+        let mut times = Vec::new();
+        for time in (0..50).chain([1_000]) {
+            let mut record = |note, _| {
+                times.extend(matches!(note, Note::LogMatch).then_some(time));
+                Duration::ZERO
+            };
+            matches.read("AssertionError: a", Duration::from_millis(time), |_| None, &mut record);
+        }
+        assert_eq!(times, Vec::from_iter((0..10).chain([1_000])));
     }
 
     #[test]

@@ -145,7 +145,8 @@ pub(super) fn follow_output(
                 if !is_taken {
                     let text = String::from_utf8_lossy(line);
                     let rule = |text: &str| system.log_rule(text);
-                    recent.add(line, matches.read(text.trim_end(), rule, &mut record));
+                    let now = Duration::from_nanos(monotonic());
+                    recent.add(line, matches.read(text.trim_end(), now, rule, &mut record));
                 }
                 is_taken
             };

@@ -1,11 +1,13 @@
 //! Writes the files of runs and reports, with declared secrets masked.
 //!
+//! Only their owner can read new files and directories, because they quote logs and data.
+//!
 //! A plain file is replaced at once when its new content is complete, so an error leaves the old
 //! content in place. A device or a pipe is written in place. Links are followed.
 
-use std::fs::{File, Permissions};
-use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::fs::{DirBuilder, File, Permissions};
+use std::io::{self, BufWriter, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use crate::sanitize::secrets::for_output;
@@ -16,12 +18,12 @@ pub struct LineFile(File);
 
 impl LineFile {
     pub fn create(path: &Path) -> io::Result<Self> {
-        File::create(path).map(Self)
+        create(path).map(Self)
     }
 
     /// Continues a file, or starts it.
     pub fn append(path: &Path) -> io::Result<Self> {
-        File::options().append(true).create(true).open(path).map(Self)
+        File::options().append(true).create(true).mode(NEW_FILE_MODE).open(path).map(Self)
     }
 
     /// Returns the file, to lock, measure or truncate it.
@@ -39,6 +41,63 @@ impl Write for LineFile {
     fn flush(&mut self) -> io::Result<()> {
         self.0.flush()
     }
+}
+
+/// Creates or empties a file, in which nothing is masked.
+pub fn create(path: &Path) -> io::Result<File> {
+    File::options().write(true).create(true).truncate(true).mode(NEW_FILE_MODE).open(path)
+}
+
+/// Creates an empty file. Fails if the name is taken.
+pub fn reserve(path: &Path) -> io::Result<()> {
+    File::options().write(true).create_new(true).mode(NEW_FILE_MODE).open(path).map(drop)
+}
+
+/// Creates a directory. Fails if the name is taken. The directories above it stay open, because
+/// nodes that run as another user may have to pass through them.
+pub fn create_directory(path: &Path) -> io::Result<()> {
+    std::fs::create_dir_all(directory(path)).map_err(|error| {
+        if error.kind() == io::ErrorKind::AlreadyExists {
+            io::ErrorKind::NotADirectory.into()
+        } else {
+            error
+        }
+    })?;
+    DirBuilder::new().mode(NEW_DIRECTORY_MODE).create(path)
+}
+
+/// Like [`create_directory`], but one that exists will do.
+pub fn ensure_directory(path: &Path) -> io::Result<()> {
+    create_directory(path).or_else(|error| if path.is_dir() { Ok(()) } else { Err(error) })
+}
+
+/// Returns the first of `a.txt`, `a.2.txt`, `a.3.txt` and so on that `claim` does not find taken.
+pub fn numbered(
+    stem: &Path,
+    extension: &str,
+    claim: impl Fn(&Path) -> io::Result<()>,
+) -> io::Result<PathBuf> {
+    for number in 1_u64.. {
+        let mut path = stem.as_os_str().to_owned();
+        if number > 1 {
+            path.push(format!(".{number}"));
+        }
+        path.push(extension);
+        match claim(Path::new(&path)) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            result => return result.map(|()| path.into()),
+        }
+    }
+    unreachable!("no directory has so many entries")
+}
+
+/// Whether a plain file has a text near its beginning, which shows who has written it.
+pub fn has_mark(path: &Path, mark: &str) -> bool {
+    let mut beginning = Vec::new();
+    let read = |file: File| file.take(1024).read_to_end(&mut beginning);
+    path.is_file()
+        && File::open(path).and_then(read).is_ok()
+        && String::from_utf8_lossy(&beginning).contains(mark)
 }
 
 /// Writes a text file.
@@ -94,7 +153,7 @@ fn write_in_place<E: From<io::Error>>(
     path: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> Result<(), E>,
 ) -> Result<(), E> {
-    let mut out = BufWriter::new(File::create(path)?);
+    let mut out = BufWriter::new(create(path)?);
     content(&mut out)?;
     Ok(out.flush()?)
 }
@@ -111,8 +170,8 @@ fn without_path(error: &io::Error) -> String {
     text.split(" at path ").next().unwrap_or_default().to_string()
 }
 
-/// The permissions of a new file before the umask applies.
-const NEW_FILE_MODE: u32 = 0o666;
+const NEW_FILE_MODE: u32 = 0o600;
+const NEW_DIRECTORY_MODE: u32 = 0o700;
 
 /// The plain file behind a path, or where a new one will be; nothing if the target must be written
 /// in place.

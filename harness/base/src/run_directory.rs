@@ -4,18 +4,20 @@ pub mod logs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use checker_timeline::plan::{RunPlan, read_run_json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::lock::Lock;
 use crate::output_file;
+
+/// The link to the newest run of a directory.
+const LATEST: &str = "latest";
 
 /// The content of `run.json`: how to check and how to repeat the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -110,41 +112,47 @@ pub struct RunDirectory {
 
 impl RunDirectory {
     /// Creates `<parent>/<workload>-<time>-<seed>` and points `<parent>/latest` to it. If the name
-    /// is taken, a number is added: two runs never share a directory.
+    /// is taken, a number is added: two runs never share a directory. Other users cannot enter it.
     pub fn create(parent: &Path, workload: &str, seed: u64) -> anyhow::Result<Self> {
         let unwritable = || format!("cannot write to the output directory {}", parent.display());
-        std::fs::create_dir_all(parent).with_context(unwritable)?;
-        let base = format!("{workload}-{}-{seed}", stamp());
-        for attempt in 1..1_000 {
-            let name = if attempt == 1 { base.clone() } else { format!("{base}.{attempt}") };
-            let path = parent.join(&name);
-            match std::fs::create_dir(&path) {
-                Ok(()) => {
-                    let lock = File::open(&path).with_context(unwritable)?;
-                    // The cleanup of a parallel run may be looking at the new directory.
-                    let directory = Self { path, _lock: Arc::new(Lock::wait(lock)) };
-                    for part in ["trace", "logs", "data", "certs"] {
-                        std::fs::create_dir(directory.path.join(part)).with_context(unwritable)?;
-                    }
-                    point_latest(parent, &name);
-                    return Ok(directory);
-                }
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(error).with_context(unwritable),
-            }
+        let name = parent.join(format!("{workload}-{}-{seed}", stamp()));
+        let path = output_file::numbered(&name, "", output_file::create_directory);
+        let path = path.with_context(unwritable)?;
+        let lock = File::open(&path).with_context(unwritable)?;
+        // The cleanup of a parallel run may be looking at the new directory.
+        let directory = Self { path, _lock: Arc::new(Lock::wait(lock)) };
+        for part in ["trace", "logs", "data", "certs"] {
+            std::fs::create_dir(directory.path.join(part)).with_context(unwritable)?;
         }
-        bail!("{} already has a thousand runs of {base}", parent.display())
+        directory.become_latest();
+        Ok(directory)
     }
 
     /// Removes the run. `latest` then points to the run that was `kept`, if any.
     pub fn remove(&self, kept: Option<&Self>) -> std::io::Result<()> {
         std::fs::remove_dir_all(&self.path)?;
-        let parent = self.path.parent().unwrap_or_else(|| Path::new("."));
-        match kept.and_then(|kept| kept.path.file_name()) {
-            Some(name) => point_latest(parent, &name.to_string_lossy()),
-            None => drop(std::fs::remove_file(parent.join("latest"))),
+        let latest = self.path.with_file_name(LATEST);
+        match kept {
+            Some(kept) => kept.become_latest(),
+            None if is_own_link(&latest) => drop(std::fs::remove_file(latest)),
+            None => {}
         }
         Ok(())
+    }
+
+    /// Points the link `latest` here, unless the user has something of that name. Errors are
+    /// ignored: another run may be doing the same.
+    fn become_latest(&self) {
+        let latest = self.path.with_file_name(LATEST);
+        if latest.symlink_metadata().is_ok() && !is_own_link(&latest) {
+            return;
+        }
+        // A rename replaces the link atomically, so `latest` never goes missing.
+        let fresh = self.path.with_file_name(format!(".latest-{}", std::process::id()));
+        let _ = std::fs::remove_file(&fresh);
+        if std::os::unix::fs::symlink(self.path.file_name().unwrap_or_default(), &fresh).is_ok() {
+            let _ = std::fs::rename(&fresh, &latest);
+        }
     }
 
     pub fn path(&self) -> &Path {
@@ -194,15 +202,12 @@ fn stamp() -> String {
     time.replace(['-', ':', 'Z'], "").replace('T', "-")
 }
 
-/// Points the link `latest` to a run. Errors are ignored: another run may be doing the same.
-fn point_latest(parent: &Path, name: &str) {
-    let latest = parent.join("latest");
-    // A rename replaces the link atomically, so `latest` never goes missing.
-    let fresh = parent.join(format!(".latest-{}", std::process::id()));
-    let _ = std::fs::remove_file(&fresh);
-    if std::os::unix::fs::symlink(name, &fresh).is_ok() {
-        let _ = std::fs::rename(&fresh, &latest);
-    }
+/// Whether a link leads to a run, or to nothing any more. A new run has only its directories.
+fn is_own_link(link: &Path) -> bool {
+    let is_run = link.join("run.json").exists() || link.join("trace").is_dir();
+    // That of another user cannot be entered.
+    let is_closed = link.is_dir() && link.read_dir().is_err();
+    link.is_symlink() && (is_run || is_closed || !link.exists())
 }
 
 #[cfg(test)]

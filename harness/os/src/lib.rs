@@ -4,12 +4,15 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
+pub mod connection_owner;
 pub mod container;
 pub mod crash;
 pub mod disk;
 pub mod host_noise;
 pub mod keeper;
 pub mod ledger;
+mod overlay;
+pub mod private_root;
 pub mod processes;
 pub mod resources;
 pub mod session;

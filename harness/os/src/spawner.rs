@@ -44,6 +44,7 @@ pub struct Spawner {
     requests: Sender<Request>,
     ledger: Arc<Ledger>,
     first_process: Option<u32>,
+    has_own_mounts: bool,
 }
 
 impl Spawner {
@@ -62,7 +63,8 @@ impl Spawner {
                 named.and_then(|()| if isolated { FirstProcess::start() } else { Ok(None) });
             match first_process {
                 Ok(first_process) => {
-                    let _ = started.send(Ok(first_process.as_ref().map(FirstProcess::pid)));
+                    let pid = first_process.as_ref().map(FirstProcess::pid);
+                    let _ = started.send(Ok((pid, visitor.is_some())));
                     let was_closed = serve(&queue, first_process, &home, visitor.as_ref());
                     if was_closed {
                         return; // Its mounts end with it, and free their memory.
@@ -75,11 +77,17 @@ impl Spawner {
                 std::thread::park();
             }
         })?;
-        let first_process = is_started.recv().expect("the thread always reports")?;
+        let (first_process, has_own_mounts) =
+            is_started.recv().expect("the thread always reports")?;
         if let Some(first_process) = first_process {
             ledger.started(first_process)?;
         }
-        Ok(Self { requests, ledger, first_process })
+        Ok(Self { requests, ledger, first_process, has_own_mounts })
+    }
+
+    /// Whether what the thread mounts is seen only by the processes that it starts.
+    pub(crate) fn has_own_mounts(&self) -> bool {
+        self.has_own_mounts
     }
 
     /// The ledger in which started processes are recorded.

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::Context;
 use checker::analysis::Judgement;
 use checker::report::{check_of, is_outage, without_signature};
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{err, out};
+use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{self, secrets};
 use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, bundled_run, refuse_links};
@@ -40,7 +42,7 @@ pub(super) struct BundleArguments {
     /// The directory of a run with a violation
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
-    /// Output file [default: WORKLOAD-SEED.tar.gz]
+    /// Output file [default: WORKLOAD-SEED.tar.gz, with a number if that exists]
     #[arg(long, short = 'o', value_name = "FILE")]
     output: Option<PathBuf>,
     /// Run the bundled workload N times to measure how often the violation reproduces. With 0,
@@ -160,7 +162,7 @@ impl<'a> Request<'a> {
 
     /// Writes the bundle, and passes it to `written`.
     fn write(&self, written: impl FnOnce(&Bundle, &Path, &Evidence)) -> anyhow::Result<ExitCode> {
-        let place = directory_for_runs(&std::env::temp_dir())?;
+        let place = directory_for_runs(&std::env::temp_dir(), &self.stored_run.workload)?;
         let StoredRun { info, workload, .. } = &self.stored_run;
         let name = format!("{}-{}", info.workload, info.seed);
         let system = SystemFile::of(&workload.system);
@@ -216,14 +218,18 @@ impl<'a> Request<'a> {
         let about = About::of(workload, &repetition.check, info, self.may_run);
         bundle.add_texts(&about, &repetition, &bundled_info, &bundled_verdict)?;
 
-        let file = format!("{name}.tar.gz");
-        let file = self.arguments.output.clone().unwrap_or_else(|| file.into());
         for place in bundle.suspicious().iter().map(|place| sanitize::line(place)) {
             err!(
                 "faultline: warning: the bundle contains what looks like a secret in {place} \
                  (docs/secrets.md)"
             );
         }
+        bundle.refuse_passwords()?;
+        let file = match &self.arguments.output {
+            Some(file) => file.clone(),
+            None => output_file::numbered(Path::new(&name), ".tar.gz", output_file::reserve)
+                .with_context(|| format!("cannot write {name}.tar.gz"))?,
+        };
         bundle.pack(&name, &info.started, &file)?;
         written(&bundle, &file, &evidence);
 

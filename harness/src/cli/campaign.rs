@@ -15,7 +15,7 @@ use faultline_search::campaign::{
     RunOutcome, Shard, Summary, is_campaign, seeds,
 };
 use faultline_search::nights::Compared;
-use faultline_search::runner::{Runner, Variant, default_jobs};
+use faultline_search::runner::{Owner, Runner, Variant, default_jobs};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::load::load_with;
@@ -303,7 +303,7 @@ impl CampaignArguments {
         let settings = workloads.iter_mut().map(adapt).collect();
         let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));
         super::doctor::refuse(files, self.directory(), &Default::default())
-            .map_err(|refused| refused.report_in(self.directory(), Some("junit.xml")))?;
+            .map_err(|refused| refused.report_in(self.directory(), Owner::Campaign))?;
         super::trust::ask_before_faults(workloads.iter().map(|(_, one)| one), self.trust)?;
         Ok(settings)
     }

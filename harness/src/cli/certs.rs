@@ -54,12 +54,17 @@ fn sign(arguments: &CertsArguments) -> anyhow::Result<Vec<String>> {
             );
         }
     }
+    let is_here = |name: &String, part: &str| dir.join(format!("{name}.{part}")).exists();
+    if let Some(name) = names.iter().find(|name| is_here(name, "pem") != is_here(name, "key")) {
+        bail!(
+            "{} has only one of {name}.pem and {name}.key: remove it, or add the other",
+            dir.display()
+        );
+    }
     std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let authority =
         Authority::load_or_create(dir)?.expiring(Duration::from_secs(days * SECONDS_A_DAY));
-    let is_here = |name: &String, part: &str| dir.join(format!("{name}.{part}")).exists();
-    let is_missing = |name: &&String| !is_here(name, "pem") || !is_here(name, "key");
-    let missing: Vec<_> = names.iter().filter(is_missing).cloned().collect();
+    let missing: Vec<_> = names.iter().filter(|name| !is_here(name, "pem")).cloned().collect();
     authority.write(dir, &missing)?;
     Ok(missing)
 }
@@ -88,7 +93,7 @@ mod tests {
             );
         }
         std::fs::remove_file(place.path().join("n2.key")).unwrap();
-        assert_eq!(certs(&["n1", "n2"]).unwrap(), ["n2"], "half a pair is none");
+        assert!(certs(&["n1", "n2"]).unwrap_err().to_string().contains("only one of n2.pem"));
         std::fs::remove_file(place.path().join("ca.key")).unwrap();
         assert!(certs(&["n3"]).unwrap_err().to_string().contains("ca.key"));
     }

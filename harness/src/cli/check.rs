@@ -216,12 +216,19 @@ fn write_requested_files(
     Ok(verdict.verdict.into())
 }
 
+/// Gives the file a number if its name is that of another drawing, or of a file of the user.
+fn write_drawing(stem: &Path, extension: &str, text: &str) -> io::Result<()> {
+    let is_same = |file: &Path| std::fs::read(file).is_ok_and(|it| it == text.as_bytes());
+    let claim = |file: &Path| if is_same(file) { Ok(()) } else { output_file::reserve(file) };
+    output_file::write_text(&output_file::numbered(stem, extension, claim)?, text)
+}
+
 fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
     std::fs::create_dir_all(directory)?;
     for drawing in drawings {
         let file = directory.join(drawing.name);
-        output_file::write_text(&file.with_extension("svg"), &drawing.svg)?;
-        output_file::write_text(&file.with_extension("dot"), &drawing.dot)?;
+        write_drawing(&file, ".svg", &drawing.svg)?;
+        write_drawing(&file, ".dot", &drawing.dot)?;
     }
     Ok(())
 }

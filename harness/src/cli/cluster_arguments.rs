@@ -42,7 +42,7 @@ pub(super) struct ClusterArguments {
     prepare_for: Option<Vec<String>>,
     /// Set a value as in a workload, such as system.with.fsync=no; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
-    settings: Vec<Setting>,
+    pub(super) settings: Vec<Setting>,
     /// Inject faults into an existing cluster without asking for confirmation
     #[arg(long)]
     trust: bool,
@@ -116,7 +116,7 @@ impl ClusterArguments {
             String::from_iter(own.into_iter().flatten()),
             workload_flags(&self.settings, None),
             options.flags(self.trust),
-            options.publish_flags(),
+            options.ports.flags(),
         )
     }
 

@@ -4,6 +4,7 @@
 //! and `up` responds with a byte if it can pass that on. Without the byte, no caller knows of the
 //! cluster, so it ends.
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
@@ -18,9 +19,11 @@ use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_lossy};
 use faultline_base::console::{err, log_errors_to};
 use faultline_base::lock::Lock;
+use faultline_base::sanitize::secrets;
 use faultline_os::ledger::ProcessIdentity;
 use faultline_os::processes::open_files;
 use faultline_os::session::{Stream, Streams};
+use faultline_spec::yaml::Setting;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, getpid, kill_process, setsid};
 
@@ -40,11 +43,14 @@ pub(super) struct Harness {
 impl Harness {
     /// Runs the command line of this process again. The harness must not inherit our output,
     /// because a test waits until that is closed.
-    pub(super) fn start(owner: u32) -> io::Result<Self> {
+    pub(super) fn start(owner: u32, settings: &[Setting]) -> io::Result<Self> {
         let (socket, theirs) = UnixStream::pair()?;
         let (streams, [_, output, errors]) = Streams::open(false)?;
         let mut command = Command::new(std::env::current_exe()?);
-        command.args(["up", "--detached", &owner.to_string()]).args(std::env::args_os().skip(2));
+        command.args(["up", "--detached", &owner.to_string()]);
+        // Every user can see a command line, so it names the variables that have the passwords.
+        command.args(settings.iter().flat_map(|setting| ["--set", setting.flag().1]));
+        command.args(arguments_without_settings()).envs(secrets::variables());
         open_files::restore_limit_at_start(&mut command);
         let child = command.stdin(OwnedFd::from(theirs)).stdout(output).stderr(errors).spawn()?;
         Ok(Self { child, socket, streams })
@@ -77,6 +83,20 @@ impl Harness {
             self.socket.write_all(b".")
         }
     }
+}
+
+/// Returns the arguments after `up`, except for those of `--set`.
+fn arguments_without_settings() -> Vec<OsString> {
+    let mut kept = Vec::new();
+    let mut arguments = std::env::args_os().skip(2);
+    while let Some(argument) = arguments.next() {
+        if argument == "--set" {
+            arguments.next();
+        } else if !argument.as_encoded_bytes().starts_with(b"--set=") {
+            kept.push(argument);
+        }
+    }
+    kept
 }
 
 /// The side of the harness: responds to `up` when it gets the `run` directory, and interrupts the

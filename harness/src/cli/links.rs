@@ -52,7 +52,7 @@ pub(super) fn adapt_links<E>(
             adapted.name
         );
         if default_jobs(&adapted).is_some() {
-            err!("faultline: its node may listen on 0.0.0.0, so runs are sequential by default");
+            err!("faultline: its node may listen on 127.0.0.1, so runs are sequential by default");
         }
         *workload = adapted;
         return settings;
@@ -79,9 +79,7 @@ pub(super) fn explain_shared_network(workload: &Workload, is_start_failure: bool
     if system.links != Some(LinkKind::Proxy) || !is_start_failure {
         return;
     }
-    if system.node_names().len() == 1 {
-        err!("faultline: a single node may listen on 0.0.0.0 with --set system.links=loopback");
-    } else {
+    if system.node_names().len() > 1 {
         err!(
             "faultline: with `links: proxy`, each node sees its peers at different addresses. If \
              all need the same list of members, as in etcd, remove `ports` from the system file"

@@ -8,8 +8,7 @@ use faultline_base::console::err;
 use faultline_base::sanitize;
 use faultline_os::resources::Shortage;
 use faultline_results::report::{GitHub, Invocation, Outcome, ReportFiles, RunRecord};
-use faultline_search::campaign::is_campaign;
-use faultline_search::search::is_search;
+use faultline_search::runner::Owner;
 use faultline_spec::workload::Workload;
 
 /// A failed run for each workload that cannot start. The reasons have been printed.
@@ -54,11 +53,12 @@ impl Refused {
     }
 
     /// Writes the summary of a campaign or search, and a JUnit file if it has one. The reports of
-    /// earlier results stay.
-    pub(super) fn report_in(self, directory: &Path, junit: Option<&str>) -> ExitCode {
-        let is_new = !is_campaign(directory) && !is_search(directory);
-        let path = |name| is_new.then(|| directory.join(name));
-        self.report(0, ReportFiles { junit: junit.and_then(path), summary: path("summary.md") })
+    /// earlier results stay, and so do the user's files.
+    pub(super) fn report_in(self, directory: &Path, owner: Owner) -> ExitCode {
+        let is_new = owner.claim(directory).is_ok() && !owner.has_begun(directory);
+        let junit = (is_new && owner == Owner::Campaign).then(|| directory.join("junit.xml"));
+        let summary = is_new.then(|| directory.join("summary.md"));
+        self.report(0, ReportFiles { junit, summary })
     }
 
     /// Writes the reports of a command that had planned so many runs.

@@ -153,7 +153,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         ends_after_violation: false,
         watches: true,
         hold: false,
-        publish: Vec::new(),
+        publish: Default::default(),
         ready: None,
         limits: arguments.limits.limits(),
         compresses: false,

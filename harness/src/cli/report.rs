@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::Context;
 use checker::analysis::Judgement;
 use checker::verdict::ExitCode;
 use clap::Args;
@@ -112,17 +113,22 @@ fn write(arguments: &ReportArguments, run_verdict: &Judgement) -> anyhow::Result
         report::write(path, &RunInfo::read(path)?, run_verdict)?;
         return Ok(path.join("report.html"));
     }
-    let file = out.clone().unwrap_or_else(|| default_page(path));
+    let file = match out {
+        Some(file) => file.clone(),
+        None => default_page(path)?,
+    };
     let options = arguments.checking.fields.read_options(arguments.input_limits.limits());
     report::write_page(path, run_verdict, &options.map_err(anyhow::Error::msg)?, &file)?;
     Ok(file)
 }
 
-/// Returns the page of a history file: `history.jsonl.gz` has `history.jsonl.gz.html`.
-fn default_page(history: &Path) -> PathBuf {
-    let mut name = history.as_os_str().to_owned();
-    name.push(".html");
-    name.into()
+/// Returns the page of a history file: `history.jsonl.gz` has `history.jsonl.gz.html`. It gets a
+/// number if the user has another file of that name.
+fn default_page(history: &Path) -> anyhow::Result<PathBuf> {
+    let claim =
+        |file: &Path| if report::is_page(file) { Ok(()) } else { output_file::reserve(file) };
+    output_file::numbered(history, ".html", claim)
+        .with_context(|| format!("cannot write {}.html", history.display()))
 }
 
 #[cfg(test)]

@@ -14,13 +14,14 @@ use faultline_base::console::err;
 use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
 use faultline_net::enter_network_namespace;
+use faultline_os::connection_owner;
 use faultline_os::processes::namespace::own_user_namespace;
 use faultline_os::processes::{Programs, set_own_fingerprint};
 use faultline_os::resources::{self, Shortage};
 use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_run::cluster::{SetupFailure, StartError};
-use faultline_run::on_demand::Publication;
+
 use faultline_run::{Finished, Held, Options};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::{FileKind, Setting};
@@ -32,6 +33,7 @@ use tokio_util::sync::CancellationToken;
 use super::command::{out_flag, quoted, workload_flags};
 use super::links::adapt_links;
 use super::output::{DenyWarnings, ReportOutput};
+use super::port_arguments::PortArguments;
 use super::refused::Refused;
 use super::signals::{interrupt_on_signals, next_signal};
 use super::{Exit, run_failed, usage};
@@ -71,6 +73,9 @@ pub(super) struct RunArguments {
     #[arg(long, value_name = "SHA256", hide = true)]
     trial: Option<String>,
 }
+
+/// The report of all runs of a command, unless `--junit` names another.
+const JUNIT: &str = "junit.xml";
 
 /// The options of all commands that run workloads.
 #[derive(Debug, Default, Args)]
@@ -113,10 +118,8 @@ pub(super) struct RunOptions {
     /// If a run fails, keep its cluster alive until Ctrl-C, for `faultline status` and `exec`
     #[arg(long)]
     hold: bool,
-    /// Publish this TCP port of every node, or of one node, one role or `leader`, on a free port of
-    /// 127.0.0.1, during a test or a hold; repeatable
-    #[arg(long, value_name = "[NODE:]PORT", value_delimiter = ',')]
-    publish: Vec<Publication>,
+    #[command(flatten)]
+    pub(super) ports: PortArguments,
     #[arg(skip)]
     ready: Option<Sender<PathBuf>>,
     /// Do not measure the mutation score, which a search does not report
@@ -199,6 +202,7 @@ pub(super) fn own_namespaces<'a>(
         load::images(workload)
             .map_err(|why| Refused::because(file, workload, &format!("{why:#}")))?;
     }
+    connection_owner::prepare();
     own_user_namespace();
     if let Some((file, workload)) = local.iter().find(|(_, workload)| workload.needs_switch())
         && let Err(error) = enter_network_namespace()
@@ -349,14 +353,14 @@ impl RunOptions {
     pub(super) fn detached(
         out: &Path,
         seed: Option<u64>,
-        publish: &[Publication],
+        ports: &PortArguments,
         compresses: bool,
         ready: Sender<PathBuf>,
     ) -> Self {
         let out = out.into();
-        let publish = publish.into();
+        let ports = ports.clone();
         let ready = Some(ready);
-        Self { out, seed, publish, compress: compresses, ready, ..Self::default() }
+        Self { out, seed, ports, compress: compresses, ready, ..Self::default() }
     }
 
     /// Returns the options of `faultline doctor SYSTEM`.
@@ -377,14 +381,10 @@ impl RunOptions {
         out_flag(&self.out) + &String::from_iter(given)
     }
 
-    /// Returns the flags that publish ports, each after a space.
-    pub(super) fn publish_flags(&self) -> String {
-        self.publish.iter().map(|port| format!(" --publish {port}")).collect()
-    }
-
     /// Makes sure that the runs are possible and wanted, and enters their namespaces.
     pub(super) fn prepare(&self, request: &Request<'_>) -> Result<(), ExitCode> {
         let workloads = || request.workloads.iter().map(|(file, it)| (file.as_path(), it));
+        self.check_junit()?;
         for (_, workload) in workloads() {
             self.check_ports(workload)?;
             let warnings = SystemFile::of(&workload.system).map(|file| &file.conversion_warnings);
@@ -412,14 +412,25 @@ impl RunOptions {
         own_namespaces(workloads()).map_err(report)
     }
 
+    /// Refuses to replace the report of another program, unless the user has named it.
+    fn check_junit(&self) -> Result<(), ExitCode> {
+        let file = self.out.join(JUNIT);
+        let has_content = file.metadata().is_ok_and(|it| it.is_file() && it.len() > 0);
+        if self.junit.is_some() || !has_content || report::is_junit(&file) {
+            return Ok(());
+        }
+        let file = file.display();
+        Err(usage(format!("{file} is no report of your runs: name another --out or --junit")))
+    }
+
     fn check_ports(&self, workload: &Workload) -> Result<(), ExitCode> {
         let may_publish = self.hold || workload.is_test();
-        if !self.publish.is_empty() && !may_publish {
+        if !self.ports.publish.is_empty() && !may_publish {
             return Err(usage(
                 "--publish needs --hold, because other clients would disturb the checks",
             ));
         }
-        self.publish.iter().try_for_each(|port| {
+        self.ports.publish.iter().try_for_each(|port| {
             port.names(workload).map(drop).map_err(|why| usage(format!("--publish {port}: {why}")))
         })
     }
@@ -506,7 +517,7 @@ impl RunOptions {
     }
 
     fn report_files(&self) -> ReportFiles {
-        let junit = self.junit.clone().unwrap_or_else(|| self.out.join("junit.xml"));
+        let junit = self.junit.clone().unwrap_or_else(|| self.out.join(JUNIT));
         ReportFiles { junit: Some(junit), summary: self.summary.clone() }
     }
 
@@ -523,7 +534,7 @@ impl RunOptions {
             ends_after_violation: self.end_after_violation,
             watches: !self.no_watch,
             hold: self.hold,
-            publish: self.publish.clone(),
+            publish: self.ports.options(),
             ready: self.ready.clone(),
             limits: request.limits,
             compresses: self.compress && !self.no_compress,

@@ -18,7 +18,7 @@ use faultline_results::report::{self, nights_summary, search_line, search_summar
 use faultline_results::stored::read_verdict;
 use faultline_search::campaign::{Known, Shard};
 use faultline_search::nights::{Compared, Nights};
-use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant, default_jobs};
+use faultline_search::runner::{FINDINGS, MESSAGES, Owner, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_search::shrink::{Reproduction, unchecked_outage};
 use faultline_spec::workload::Fault;
@@ -33,9 +33,6 @@ use super::output::{DenyWarnings, OutputArguments};
 use super::run::fresh_seed;
 use super::signals::interrupt_in_background;
 use super::{Exit, run_failed, usage, usage_in_lines};
-
-/// The directory with the workload and the bundle of each finding.
-const FINDINGS: &str = "findings";
 
 /// Arguments of a search.
 #[derive(Debug, Args)]
@@ -103,7 +100,7 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
     );
     let search = arguments.search(&settings, unavailable).map_err(wrong)?;
     refuse([(arguments.system.as_path(), &plain)], directory, &arguments.assumed)
-        .map_err(|refused| refused.by("search").report_in(directory, None))?;
+        .map_err(|refused| refused.by("search").report_in(directory, Owner::Search))?;
     let mut archive = Archive::open(directory, arguments.resume.is_some()).map_err(usage)?;
     search.begin(&mut archive, super::COMMIT).map_err(usage)?;
     let jobs = arguments.jobs.map(usize::from).or_else(|| default_jobs(&plain));

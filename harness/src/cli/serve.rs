@@ -15,7 +15,7 @@ use super::{Exit, run_failed, usage};
 #[derive(Debug, Args)]
 #[command(
     after_help = "FAULTLINE_TOKEN, if set, is the password that clients must send. Without it, \
-        only this machine has access.\n\nExit codes: 0 stopped by Ctrl-C, 2 bad usage, 4 the \
+        only your user on this machine has access.\n\nExit codes: 0 stopped by Ctrl-C, 2 bad usage, 4 the \
         address cannot be used"
 )]
 pub(super) struct ServeArguments {

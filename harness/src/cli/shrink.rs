@@ -13,6 +13,8 @@ use faultline_base::console::out;
 use faultline_base::{output_file, sanitize};
 use faultline_search::runner::RunPlan;
 use faultline_search::shrink::{Failure, Found, Journal, Reproduction, Shrinker, wanted, words};
+use faultline_spec::workload::Workload;
+use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -104,7 +106,7 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
 
     std::fs::create_dir_all(&arguments.out)
         .with_context(|| format!("cannot write to {}", arguments.out.display()))?;
-    let place = directory_for_runs(&arguments.out)?;
+    let place = directory_for_runs(&arguments.out, &stored_run.workload)?;
     let is_verbose = arguments.output.is_verbose();
     let stop = interrupt_in_background()?;
     let shrinker =
@@ -128,13 +130,14 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Makes a directory for runs that are not needed later. Systems that run as another user may enter
-/// it.
-pub(super) fn directory_for_runs(parent: &Path) -> anyhow::Result<TempDir> {
-    let permissions = Permissions::from_mode(0o755);
+/// Makes a private directory for runs of a workload that are not needed later.
+pub(super) fn directory_for_runs(parent: &Path, workload: &Workload) -> anyhow::Result<TempDir> {
+    let permissions = Permissions::from_mode(0o700);
     let place =
         tempfile::Builder::new().prefix(".runs-").permissions(permissions).tempdir_in(parent);
-    place.with_context(|| format!("cannot write to {}", parent.display()))
+    let place = place.with_context(|| format!("cannot write to {}", parent.display()))?;
+    SystemFile::of(&workload.system).map(|file| file.admit_users(place.path())).transpose()?;
+    Ok(place)
 }
 
 /// Writes the workload with a comment, and says what became of it.

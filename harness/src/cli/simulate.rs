@@ -170,7 +170,7 @@ impl SimulateArguments {
             command: self.command(file, seed),
             commit: super::COMMIT,
             hold: false,
-            publish: Vec::new(),
+            publish: Default::default(),
             ready: None,
             fail_fast: false,
             ends_after_violation: false,

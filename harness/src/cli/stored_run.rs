@@ -6,6 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use checker::analysis::{Judgement, Settings};
 use checker::input::located;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
 use faultline_results::stored::read_verdict;
 use faultline_spec::objects;
@@ -73,9 +74,9 @@ impl StoredRun {
         Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, run_verdict })
     }
 
-    /// Returns the system file of the run, if it had one: where it was, or a copy in the directory
-    /// `copies` if it has changed or is gone.
-    pub(super) fn system_file(&self, copies: &Path) -> io::Result<Option<PathBuf>> {
+    /// Returns the system file of the run, if it had one: where it was, or a copy in a new
+    /// directory named `copies` if it has changed or is gone.
+    pub(super) fn system_file(&self, copies: &Path) -> anyhow::Result<Option<PathBuf>> {
         let Some(system) = SystemFile::of(&self.workload.system) else { return Ok(None) };
         let directory = self.info.directory.as_deref();
         let original = directory.and_then(|directory| self.workload.system.file_in(directory));
@@ -84,10 +85,12 @@ impl StoredRun {
         let is_same = |file: &PathBuf| {
             is_alone && std::fs::read_to_string(file).is_ok_and(|text| text == system.text)
         };
-        match original.filter(is_same) {
-            Some(file) => std::fs::canonicalize(file).map(Some),
-            None => self.runnable_copy(system, copies).map(Some),
+        if let Some(file) = original.filter(is_same) {
+            return Ok(Some(std::fs::canonicalize(file)?));
         }
+        let copies = output_file::numbered(copies, "", output_file::create_directory)?;
+        system.admit_users(&copies)?;
+        Ok(Some(self.runnable_copy(system, &copies)?))
     }
 
     /// Writes the system file of the run and the files that it names into a directory. Returns

@@ -9,13 +9,14 @@ use faultline_base::console::out;
 use faultline_os::ledger::ProcessIdentity;
 use faultline_os::processes::caller;
 use faultline_os::resources;
-use faultline_run::on_demand::{Publication, Status};
+use faultline_run::on_demand::Status;
 use faultline_spec::workload::Workload;
 use serde_json::json;
 
 use super::cluster_arguments::ClusterArguments;
 use super::detached::{self, Harness};
 use super::live::status_of;
+use super::port_arguments::PortArguments;
 use super::run::{RunOptions, runtime};
 use super::{Exit, run_failed, usage};
 
@@ -26,10 +27,8 @@ use super::{Exit, run_failed, usage};
 pub(super) struct UpArguments {
     #[command(flatten)]
     cluster: ClusterArguments,
-    /// Publish this TCP port of every node, or of one node, one role or `leader`, on a free port of
-    /// 127.0.0.1; repeatable
-    #[arg(long, value_name = "[NODE:]PORT", value_delimiter = ',')]
-    publish: Vec<Publication>,
+    #[command(flatten)]
+    ports: PortArguments,
     /// End the cluster when this process exits [default: the program that calls `up`]
     #[arg(long, value_name = "PID")]
     owner: Option<u32>,
@@ -61,7 +60,7 @@ pub(super) fn up(arguments: &UpArguments) -> Exit {
         return run_detached(arguments, owner);
     }
 
-    let mut harness = Harness::start(pid).map_err(run_failed)?;
+    let mut harness = Harness::start(pid, &arguments.cluster.settings).map_err(run_failed)?;
     let run = harness.await_cluster()?;
     let status = status_of(&run)?;
     harness.detach().map_err(run_failed)?;
@@ -77,9 +76,9 @@ pub(super) fn up(arguments: &UpArguments) -> Exit {
 }
 
 fn run_detached(arguments: &UpArguments, owner: ProcessIdentity) -> Exit {
-    let UpArguments { cluster, publish, seed, out, compress, .. } = arguments;
+    let UpArguments { cluster, ports, seed, out, compress, .. } = arguments;
     let (ready, run) = channel();
-    let options = RunOptions::detached(out, *seed, publish, *compress, ready);
+    let options = RunOptions::detached(out, *seed, ports, *compress, ready);
     let (workload, _) = cluster.load(&options, |file| file.cluster_sizes()[0], |_| Vec::new())?;
     let again =
         |_: &Path, _: &Workload, seed| format!("faultline up {}", cluster.again(&options, seed));

@@ -13,6 +13,7 @@ use checker::nemesis::ProcessEnd;
 use faultline_os::container::Container;
 use faultline_os::disk::FileCalls;
 use faultline_os::keeper::{self, Invocation};
+use faultline_os::private_root::PrivateRoot;
 use faultline_os::processes::{Memory, OURSELVES, Places, User, guarded_as, guarded_session};
 use faultline_os::spawner::Placement;
 use netns::Namespace;
@@ -55,6 +56,8 @@ pub struct Program {
     pub environment: Vec<(String, String)>,
     /// Where it runs, if not where the harness does. Crash dumps land there.
     pub directory: Option<PathBuf>,
+    /// The files of the host as its node sees them, unless it runs in a container.
+    pub root: Option<Arc<PrivateRoot>>,
     /// The user to run it as, if not ours.
     pub user: Option<User>,
     /// The container that it runs in, if it is a program of an image.
@@ -68,6 +71,19 @@ pub struct Program {
 }
 
 impl Program {
+    /// Lets it start in a directory of the host, unless it has one. A program of a node gets the
+    /// node's private view of that directory.
+    pub fn start_in(&mut self, directory: &Path) -> io::Result<()> {
+        if let Some(root) = &self.root {
+            root.provide(&self.arguments)?;
+        }
+        self.directory = match (self.directory.take(), &self.root) {
+            (Some(own), _) => Some(own),
+            (None, Some(root)) => Some(root.working_directory(directory, &self.arguments)?),
+            (None, None) => Some(directory.into()),
+        };
+        Ok(())
+    }
     /// Returns the command that starts it bound to the life of the harness.
     pub fn command(&self) -> Command {
         let (user, path, arguments) = self.invocation();
@@ -121,6 +137,8 @@ impl Program {
         };
         if let Some(directory) = &self.directory {
             command.current_dir(directory);
+            // Some programs trust it, and would find the user's own files.
+            command.env("PWD", std::path::absolute(directory).unwrap_or_default());
         }
         command
     }

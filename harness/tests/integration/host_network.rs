@@ -19,7 +19,8 @@ fn nodes_share_the_network_of_the_host() {
     other_server_on_localhost_is_found_at_the_port_of_a_node();
     port_of_a_node_is_reserved_while_it_is_down();
     run_has_no_verdict_if_its_clients_reach_another_server();
-    single_node_may_listen_on_all_addresses_while_no_other_run_starts();
+    single_node_may_listen_on_localhost_while_no_other_run_starts();
+    node_that_other_machines_could_reach_ends_the_run();
 }
 
 /// Moves the toy to a port whose number is not in its system file.
@@ -99,16 +100,18 @@ fn other_server_on_localhost_is_found_at_the_port_of_a_node() {
 }
 
 fn port_of_a_node_is_reserved_while_it_is_down() {
-    for address in ["((address, ", "(('', "] {
+    for is_on_localhost in [false, true] {
         let Some(place) = toy() else { return };
         let port = single_node(&place, "kill: { node: n1 }");
-        place.file("mended.py", &place.read("mended.py").replace("((address, ", address));
+        if is_on_localhost {
+            move_to_localhost(&place);
+        }
         let long = ["--duration=2m", "--set=faults.0.for=1m"];
         let run = place.start_until(&[&RUN[..], &long].concat(), "signal 9");
         let is_free = TcpListener::bind(("0.0.0.0", port)).is_ok();
         signal(&run, Signal::INT);
         run.wait_with_output().unwrap();
-        assert!(!is_free, "{address}");
+        assert!(!is_free, "{is_on_localhost}");
     }
 }
 
@@ -127,10 +130,29 @@ fn run_has_no_verdict_if_its_clients_reach_another_server() {
     expect(&place, &run.wait_with_output().unwrap(), 4, &[&words]);
 }
 
-fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
+/// Lets the toy listen on 127.0.0.1, and sends its clients there.
+fn move_to_localhost(place: &Place) {
+    place
+        .file("system.yaml", &place.read("system.yaml").replace("{{ node.address }}", "127.0.0.1"));
+    let system =
+        place.read("system.yaml").replace("tcp: { port: '", "http: { url: 'http://127.0.0.1:");
+    place.file("system.yaml", &system);
+}
+
+fn node_that_other_machines_could_reach_ends_the_run() {
+    let Some(place) = toy() else { return };
+    let port = single_node(&place, "pause: { node: n1 }");
+    place.file("mended.py", &place.read("mended.py").replace("((address, ", "(('', "));
+    check(&place, &RUN, 4, &[&format!("listens on 0.0.0.0:{port}"), "--bind '{{ node.address }}'"]);
+    assert!(!place.history().contains("invoke"), "{}", place.history());
+    place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 1", "nodes: 3"));
+    check(&place, &RUN, 4, &["listen only on `node.address`"]);
+}
+
+fn single_node_may_listen_on_localhost_while_no_other_run_starts() {
     let (Some(place), Some(other)) = (toy(), toy()) else { return };
     single_node(&place, "pause: { node: n1 }");
-    place.file("mended.py", &place.read("mended.py").replace("((address, ", "(('', "));
+    move_to_localhost(&place);
     let run = place.start_until(&[&RUN[..], &["--duration=2m"]].concat(), "invoke");
     let refused = other.faultline(&RUN).output().unwrap();
     signal(&run, Signal::INT);
@@ -147,6 +169,4 @@ fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
     let output = text(&place.output_expecting(&[&RUN[..], &kill].concat(), |_| true));
     assert!(place.read("runs/latest/logs/n1.2.log").contains("GET"), "{output}");
     check(&place, &RUN, 0, &["runs with `links: loopback`"]);
-    place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 1", "nodes: 3"));
-    check(&place, &RUN, 4, &["listen only on `node.address`"]);
 }

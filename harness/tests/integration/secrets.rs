@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use flate2::read::{DeflateDecoder, GzDecoder};
 use test_support::scheduler::{self, CLUSTER};
-use test_support::{Place, check, expect};
+use test_support::{Place, check, expect, has_namespaces, installed};
 
 use crate::bundle::{path_with_faultline, reproduce, unpacked};
 
@@ -86,7 +86,7 @@ fn run_and_bundle_have_no_secret_and_the_receiver_is_asked_for_each() {
     assert_absent("CANARY", &contents(&place.path().join("runs")));
     assert_absent("LITERAL", &contents(&place.path().join("runs/latest/report.html")));
 
-    let listed = ["variable FROM_FILE", "system/client.p12", "secret in system/system.yaml:7 "];
+    let listed = ["variable FROM_FILE", "system/client.p12", "variable PASSWORD_1"];
     check(&place, &["bundle", "runs/latest"], 0, &listed);
     let bundle = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries=1", "-o", "b.tgz"];
     let bundled = with_shell_secret(&mut place.faultline(&bundle));
@@ -98,7 +98,7 @@ fn run_and_bundle_have_no_secret_and_the_receiver_is_asked_for_each() {
     expect(&place, &without_key, 4, &["export FAULTLINE_SECRET_TOKEN=VALUE"]);
     let root = unpacked(&place.path().join("b.tgz"), &elsewhere);
     assert_absent("CANARY", &contents(&root));
-    assert_absent("LITERAL", &contents(&root.join("bug-report.md")));
+    assert_absent("LITERAL", &contents(&root));
     let (code, printed) = reproduce(&root, &path_with_faultline());
     for name in ["FROM_SHELL", "FROM_FILE", "SECRET_TOKEN", "system/c.txt", "system/client.p12"] {
         assert!(code == Some(4) && printed.contains(name), "{name}: {printed}");
@@ -173,13 +173,15 @@ fn bundle_asks_for_the_passwords_of_its_files_and_runs_with_them() {
     let system = r#"
 node:
   program: sh
-  arguments: [-ec, 'test $(printf %s "$A$B" | wc -c) = 27; echo up; sleep 99']
+  arguments: [-ec, 'test $(printf %s "$A$B" | wc -c) = 27; . "$0"; echo up $C_TOKEN; sleep 99', "{{ here }}/a.sh"]
   environment: { A: 'CANARY&\1', B: "db://app:CANARY2@h" }
 ready: { log: up }
 leader: none
 clients: { echo: { echo: { command: [echo, wrong], ok: 'true', value: output } } }
 "#;
     place.file("system.yaml", system);
+    place
+        .file("a.sh", "C_TOKEN=CANARY-of-a-script\nDB_PASSWORD=CANARY\ntest ${#DB_PASSWORD} = 6\n");
     check(&place, &["run", "w.yaml"], 1, &[]);
     let bundle = |flag: &str, expected: &[&str]| {
         let mut command = place.faultline(&[
@@ -199,8 +201,25 @@ clients: { echo: { echo: { command: [echo, wrong], ok: 'true', value: output } }
         let elsewhere = Place::new();
         contents(&unpacked(&place.path().join("b.tgz"), &elsewhere))
     };
-    let expected =
-        ["variable ADMIN_PASSWORD", "variable URL_PASSWORD_1", "runs in an empty directory"];
+    let expected = [
+        "variable ADMIN_PASSWORD",
+        "variable URL_PASSWORD_1",
+        "variable PASSWORD_2",
+        "runs in an empty directory",
+    ];
     assert_absent("CANARY", &bundle("--trust", &expected));
     assert!(bundle("--keep-passwords", &["looks like a secret"]).contains("app:CANARY2@"));
+}
+
+#[test]
+fn new_stores_no_password_of_its_command() {
+    let place = Place::new();
+    let new = ["new", "--client=redis", "--", "redis-server", "--requirepass", "CANARY pass"];
+    let output = place.faultline(&new).env("DB_PASSWORD", "CANARY pass").output().unwrap();
+    assert_absent("CANARY", &expect(&place, &output, 0, &["the secret DB_PASSWORD"]));
+    assert_absent("CANARY", &contents(place.path()));
+    if installed("redis-server") && has_namespaces() {
+        let mut doctor = place.faultline(&["doctor", "system.yaml"]);
+        expect(&place, &doctor.env("DB_PASSWORD", "CANARY pass").output().unwrap(), 0, &["works"]);
+    }
 }

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use crate::{crates, files, workspace};
 
 /// The ways to write without them.
-const UNMASKED: [&str; 12] = [
+const UNMASKED: [&str; 13] = [
+    "output_file::create(",
     "fs::write(",
     "fs::copy(",
     "File::create",

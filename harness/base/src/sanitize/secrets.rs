@@ -18,7 +18,7 @@ use checker_base::history::NOT_UNDERSTOOD;
 use serde_json::Value;
 
 pub use self::declared::{declare, declared, for_output, has_declared, publish};
-pub use self::literals::{has_private_key, literals, looks_secret, without_literals};
+pub use self::literals::{has_private_key, is_literal, literals, looks_secret, without_literals};
 use self::parts::Parts;
 pub use self::pattern::{BYTES_MAX, Pattern};
 

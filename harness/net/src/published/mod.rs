@@ -34,6 +34,9 @@ pub trait Destination: Send + Sync {
 
     /// Whether the port has to refuse connections to this node.
     fn is_down(&self, node: &str) -> bool;
+
+    /// Whether the program at `client` may use the port at `address`.
+    fn admits(&self, client: SocketAddr, address: SocketAddr) -> bool;
 }
 
 /// A port on the host. It closes with all its connections when this is dropped.
@@ -162,7 +165,11 @@ impl Proxy {
         let listener = self.listener.register()?;
         while !open_files::are_scarce() {
             let socket = TcpSocket::new_v4()?;
-            let (client, _) = listener.accept().await?;
+            let (client, peer) = listener.accept().await?;
+            if !self.destination.admits(peer, self.listener.address()?) {
+                reset_on_close(&client);
+                continue;
+            }
             connections.spawn(self.clone().connect(client, socket));
             while connections.try_join_next().is_some() {}
         }

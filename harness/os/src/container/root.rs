@@ -2,7 +2,6 @@
 //!
 //! All processes of the node share it, over all restarts, like those of a Docker container.
 
-use std::ffi::CString;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
@@ -19,6 +18,7 @@ use rustix::mount::{
 
 use super::Bind;
 use super::paths::on_host;
+use crate::overlay::Overlay;
 
 /// The directory of the writable layer, beside the mount point.
 pub(super) const LAYER: &str = "layer";
@@ -163,16 +163,14 @@ impl Root {
     }
 
     fn mount_layers(&self) -> io::Result<()> {
-        let lower = escaped(&self.image);
-        let upper = escaped(&self.directory.join(LAYER));
-        let work = escaped(&self.directory.join("work"));
-        let options = format!("lowerdir={lower},upperdir={upper},workdir={work},userxattr");
-        let options = CString::new(options)?;
-        let flags = MountFlags::NODEV | MountFlags::NOSUID;
-        // The digest is the name of the mount, which `runs_image` looks for.
-        mount(&self.digest, self.mount_point(), "overlay", flags, Some(options.as_c_str()))?;
-        // The kernel makes it without permissions, so its owner could not remove the run.
-        fs::set_permissions(self.directory.join("work/work"), Permissions::from_mode(0o700))
+        let overlay = Overlay {
+            name: &self.digest, // `runs_image` looks for it.
+            lower: &self.image,
+            upper: &self.directory.join(LAYER),
+            work: &self.directory.join("work"),
+            is_volatile: false,
+        };
+        overlay.mount(&self.mount_point())
     }
 }
 
@@ -188,11 +186,6 @@ pub(super) fn make_read_only(path: &Path) -> io::Result<()> {
     let locked = MountFlags::NOSUID | MountFlags::NODEV | MountFlags::NOEXEC;
     let kept = MountFlags::from_bits_truncate(statvfs(path)?.f_flag.bits() as u32) & locked;
     Ok(mount_remount(path, MountFlags::BIND | MountFlags::RDONLY | kept, "")?)
-}
-
-/// Escapes the separators of overlayfs options.
-fn escaped(path: &Path) -> String {
-    path.to_string_lossy().replace('\\', "\\\\").replace(',', "\\,").replace(':', "\\:")
 }
 
 /// Makes sure that the root has a directory, and returns its path on the host.

@@ -22,6 +22,8 @@ pub use self::family::Family;
 pub use self::free_command::{FreeCommand, Ran};
 pub use self::machine::{Boot, Machine};
 pub use self::memory::Memory;
+pub(crate) use self::own_directory::attach;
+pub(crate) use self::private_directory::clone_mounts;
 pub use self::private_directory::{make_private, own_tmp};
 pub use self::program::{
     OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, guarded_session,

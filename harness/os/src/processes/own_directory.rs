@@ -73,7 +73,7 @@ fn add_entry(files: &OwnedFd, entry: &DirEntry) -> io::Result<bool> {
     Ok(!is_copied)
 }
 
-pub(super) fn attach(mounts: &OwnedFd, place: &Path) -> io::Result<()> {
+pub(crate) fn attach(mounts: &OwnedFd, place: &Path) -> io::Result<()> {
     let flags = MoveMountFlags::MOVE_MOUNT_F_EMPTY_PATH | MoveMountFlags::MOVE_MOUNT_T_SYMLINKS;
     Ok(move_mount(mounts.as_fd(), "", CWD, place, flags)?)
 }

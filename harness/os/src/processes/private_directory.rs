@@ -41,7 +41,7 @@ pub fn make_private(directory: &Path, options: &CStr) -> io::Result<bool> {
 }
 
 /// Returns a detached bind mount of a path, with all mounts below it.
-pub(super) fn clone_mounts(path: impl AsRef<Path>) -> io::Result<OwnedFd> {
+pub(crate) fn clone_mounts(path: impl AsRef<Path>) -> io::Result<OwnedFd> {
     clone_mounts_at(CWD, path)
 }
 

@@ -6,12 +6,14 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use faultline_base::bounded_file::{MIB, read_bytes};
-use faultline_base::sanitize::secrets::{MASK, for_output, has_private_key, looks_secret};
+use faultline_base::bounded_file::{MIB, read_bytes, read_text};
+use faultline_base::sanitize::secrets::{MASK, Pattern, for_output, has_private_key};
 use faultline_systems::system_file::{Omission, is_private};
+use walkdir::WalkDir;
 
 use super::passwords::Passwords;
 use super::redact::Redactor;
+use super::written::is_named_like_a_secret;
 
 /// The most that is copied of one file, in MiB.
 const FILE_MIB_MAX: u64 = 128;
@@ -30,6 +32,8 @@ pub(super) struct Directory {
     pub(super) binaries: Vec<String>,
     /// Where files that are executed seem to have a secret: `system/db.conf:3`.
     pub(super) suspicious: Vec<String>,
+    /// The files that have a known password in a form that no placeholder can stand for.
+    pub(super) revealing: BTreeSet<String>,
 }
 
 impl Directory {
@@ -42,6 +46,7 @@ impl Directory {
             left_out: Vec::new(),
             binaries: Vec::new(),
             suspicious: Vec::new(),
+            revealing: BTreeSet::new(),
         }
     }
 
@@ -68,9 +73,19 @@ impl Directory {
 
     /// Writes a file that is executed, cleaned.
     pub(super) fn write_configuration(&mut self, name: &str, text: &str) -> io::Result<()> {
-        self.note_secrets(name, text);
-        let text = self.redactor.clean_configuration(&self.passwords.withhold(name, text));
+        let text = self.withhold(name, text);
+        let text = self.redactor.clean_configuration(&text);
         self.write_clean(name, text.as_bytes())
+    }
+
+    /// Notes the passwords in a directory, before any of its files is copied.
+    pub(super) fn learn_passwords(&mut self, directory: &Path) {
+        for entry in WalkDir::new(directory).sort_by_file_name().into_iter().flatten() {
+            if let Ok(text) = read_text(entry.path(), FILE_MIB_MAX) {
+                self.passwords.learn(&entry.file_name().to_string_lossy(), &text);
+            }
+        }
+        self.redactor.know_passwords(self.passwords.distinctive());
     }
 
     /// Copies a system file and the files that it names. They stay programs if they are.
@@ -133,8 +148,8 @@ impl Directory {
             if name == "system.yaml" && self.redactor.has_images {
                 return self.write_configuration(to, &text); // Its paths are those of the images.
             }
-            self.note_secrets(to, &text);
-            let text = self.redactor.clean(&self.passwords.withhold(to, &text));
+            let text = self.withhold(to, &text);
+            let text = self.redactor.clean(&text);
             return self.write_clean(to, text.as_bytes());
         }
         self.write(to, &text)
@@ -163,17 +178,24 @@ impl Directory {
         Ok(())
     }
 
-    /// Adds a file to the suspicious ones if its lines or its name look like a secret.
-    fn note_secrets(&mut self, name: &str, text: &str) {
-        let text = &self.passwords.remove(text, MASK);
-        let lines: Vec<_> =
-            self.redactor.suspicious_lines(text).iter().map(usize::to_string).collect();
+    /// Returns the text of a file without its passwords, and notes what may remain of them.
+    fn withhold(&mut self, name: &str, text: &str) -> String {
+        let text = self.passwords.withhold(name, text);
+        let rest = Passwords::masked(&text);
+        let has_encoded =
+            |password| Pattern::whole(password).is_some_and(|it| it.is_in(rest.as_bytes()));
+        if !self.passwords.are_kept && self.passwords.distinctive().any(has_encoded) {
+            self.revealing.insert(name.into());
+        }
+        let lines =
+            Vec::from_iter(self.redactor.suspicious_lines(&rest).iter().map(usize::to_string));
         if !lines.is_empty() {
             self.suspicious.push(format!("{name}:{}", lines.join(",")));
-        } else if is_named_like_a_secret(name, text) {
+        } else if is_named_like_a_secret(name, &rest) && rest.trim() != MASK {
             self.suspicious.push(name.into());
         }
         self.suspicious.sort();
+        text
     }
 
     fn write_clean(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
@@ -182,12 +204,6 @@ impl Directory {
         self.left = self.left.saturating_sub(bytes.len() as u64);
         std::fs::write(path, bytes)
     }
-}
-
-/// Whether a file has a name such as `password.txt` or `mongo-keyfile`.
-fn is_named_like_a_secret(path: &str, text: &str) -> bool {
-    let name = path.rsplit('/').next().unwrap_or(path);
-    name.split('.').any(|part| part.ends_with("keyfile") || looks_secret(part, text.trim()))
 }
 
 /// Why a file is left out.
@@ -203,7 +219,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let mut bundle = Directory::new(place.path().into(), Redactor::new(Machine::this(), ""));
         for name in ["a/.erlang.cookie", "a/db.conf", "a/mongo-keyfile", "a/password.txt"] {
-            bundle.write_configuration(name, "X7\n").unwrap();
+            bundle.write_configuration(name, "X7\nY8\n").unwrap();
         }
         assert_eq!(bundle.suspicious, ["a/.erlang.cookie", "a/mongo-keyfile", "a/password.txt"]);
     }

@@ -14,12 +14,12 @@ mod program;
 mod redact;
 mod script;
 mod test_run;
+mod written;
 
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use checker::analysis::Judgement;
 use faultline_base::bounded_file::read_text;
 use faultline_base::output_file;
@@ -98,6 +98,7 @@ impl Bundle {
 
     /// Adds the copy of a system file and of the files that it names.
     pub fn add_system(&mut self, directory: &Path) -> anyhow::Result<()> {
+        self.directory.learn_passwords(directory);
         self.directory.copy_system(directory, "system").context("cannot copy the system file")?;
         let advice = "the system file contains a private key: move it to a `secret_file`";
         ensure!(self.directory.file(SYSTEM).exists(), advice);
@@ -127,10 +128,6 @@ impl Bundle {
     /// Returns a copy of the system file with its passwords. If it `may_run`, it also gets the
     /// omitted files.
     pub fn local_system(&mut self, may_run: bool) -> anyhow::Result<PathBuf> {
-        // It will hold keys. Only root starts nodes as other users, who need access.
-        if !rustix::process::geteuid().is_root() {
-            std::fs::set_permissions(&self.place, PermissionsExt::from_mode(0o700))?;
-        }
         let root = self.needs.root_in(&self.place.join("runnable"));
         self.directory.redactor.know_directory(&root, "bundle");
         copy_tree(&self.directory.file("system"), &root.join("system"))?;
@@ -232,6 +229,14 @@ impl Bundle {
         let log = MergedLog::stored(&self.directory.file(HISTORY))?;
         let text = bug_report::text(about, info, run_verdict, repetition, &log);
         Ok(self.directory.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
+    }
+
+    /// Fails if it still has a password.
+    pub fn refuse_passwords(&self) -> anyhow::Result<()> {
+        let Some(file) = self.directory.revealing.first() else { return Ok(()) };
+        bail!(
+            "{file} has a password in an encoded form: make it a secret (docs/secrets.md), or pass --keep-passwords"
+        )
     }
 
     /// Writes the bundle to a file. In it, everything is below the directory `name`.

@@ -6,13 +6,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use faultline_base::sanitize::secrets::{is_distinctive, literals, looks_secret, without_literals};
+use faultline_base::sanitize::secrets::{
+    MASK, is_distinctive, literals, looks_secret, without_literals,
+};
 use regex::{Captures, Regex, escape};
+
+use super::written;
 
 /// Captures the password of a URL. The user name before it may be a template.
 static IN_URL: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r#"://(?:[^/\s:@"']|\{\{[^}]*\}\})*:([^/\s"']+)@"#).expect("it is well-formed")
 });
+
+static PLACEHOLDER: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("__SECRET_[0-9A-Za-z_]+__").expect("it is well-formed"));
 
 #[derive(Debug, Default)]
 pub(super) struct Passwords {
@@ -20,6 +27,8 @@ pub(super) struct Passwords {
     known: BTreeMap<String, (String, String)>,
     /// How many of them are from URLs.
     urls: usize,
+    /// The variables of the passwords that are written in files, by password.
+    written: BTreeMap<String, String>,
     /// The variables that have placeholders, with their values.
     pub(super) withheld: BTreeMap<String, String>,
     /// The files that `reproduce.sh` must fill in.
@@ -29,7 +38,7 @@ pub(super) struct Passwords {
 }
 
 impl Passwords {
-    /// Knows the values of some variables, and the passwords of the URLs in `words`.
+    /// Knows the values of some variables, and the passwords in `words`.
     pub(super) fn new(variables: impl Iterator<Item = (String, String)>, words: &str) -> Self {
         let entry = |(name, value): (String, String)| {
             let variable = name.replace(|it: char| !it.is_ascii_alphanumeric(), "_");
@@ -47,13 +56,38 @@ impl Passwords {
         };
         let variables = variables.filter(|variable| !is_ordinary_word(variable));
         let mut passwords = Self { known: variables.map(entry).collect(), ..Self::default() };
-        passwords.find_in_urls(words);
+        passwords.learn("", words);
         passwords
+    }
+
+    /// Notes the passwords of a file, so that they are also found where nothing labels them.
+    pub(super) fn learn(&mut self, file: &str, text: &str) {
+        self.find_in_urls(text);
+        for range in written::passwords(file, text) {
+            let password = &text[range];
+            // A short one, such as `app`, has other meanings elsewhere.
+            if is_distinctive(password) && !self.known.contains_key(password) {
+                let variable = self.variable_for(password);
+                self.known.insert(password.into(), (variable, password.into()));
+            }
+        }
+    }
+
+    /// Lists the values that it replaces wherever they stand.
+    pub(super) fn distinctive(&self) -> impl Iterator<Item = &str> {
+        self.known.values().map(|(_, password)| password.as_str()).filter(|it| is_distinctive(it))
     }
 
     /// Returns the text of a file with placeholders.
     pub(super) fn withhold(&mut self, file: &str, text: &str) -> String {
-        let (text, mut found) = self.replace(text, placeholder);
+        self.learn(file, text);
+        let (mut text, mut found) = self.replace(text, placeholder);
+        let others = if self.are_kept { Vec::new() } else { written::passwords(file, &text) };
+        for range in others.into_iter().rev() {
+            let variable = self.variable_for(&text[range.clone()]);
+            found.insert(variable.clone(), text[range.clone()].into());
+            text.replace_range(range, &placeholder(&variable));
+        }
         // A placeholder in a comment does no harm, so only those in code must be filled in.
         let code =
             String::from_iter(text.lines().filter(|line| !line.trim_start().starts_with('#')));
@@ -70,11 +104,22 @@ impl Passwords {
         self.replace(text, |_| by.into()).0
     }
 
+    /// Returns a text with masks in place of its placeholders.
+    pub(super) fn masked(text: &str) -> String {
+        PLACEHOLDER.replace_all(text, MASK).into()
+    }
+
     /// Replaces the placeholders by their passwords, as `reproduce.sh` does.
     pub(super) fn restore(&self, text: String) -> String {
         self.withheld
             .iter()
             .fold(text, |text, (name, value)| text.replace(&placeholder(name), value))
+    }
+
+    /// Returns the variable for a password that is written in a file.
+    fn variable_for(&mut self, password: &str) -> String {
+        let next = format!("PASSWORD_{}", self.written.len() + 1);
+        self.written.entry(password.into()).or_insert(next).clone()
     }
 
     /// Returns the new text, and the variables that it had.

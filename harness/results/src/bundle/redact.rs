@@ -16,6 +16,9 @@ const NAME_LENGTH_MIN: usize = 3;
 /// Names that reveal nothing.
 const COMMON_NAMES: [&str; 5] = ["localhost", "nobody", "root", "ubuntu", "user"];
 
+/// What the list of replacements calls a password that is written in a file.
+const LITERAL: &str = "a literal password";
+
 static CREDENTIALS: LazyLock<Regex> = LazyLock::new(|| pattern(r#"://[^/\s:@"']+:[^/\s@"']+@"#));
 static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern(r"[0-9]+(?:\.[0-9]+){3,}"));
 static ADDRESS_V6: LazyLock<Regex> =
@@ -97,6 +100,12 @@ impl Redactor {
             others: Vec::new(),
             replaced: BTreeMap::new(),
         }
+    }
+
+    /// Removes these from the output of a run too.
+    pub(super) fn know_passwords<'a>(&mut self, passwords: impl Iterator<Item = &'a str>) {
+        let described = passwords.map(|password| (LITERAL.into(), password.into()));
+        self.secrets.extend(described.filter_map(Suspect::new));
     }
 
     /// Gives a directory the name that it has in the bundle.
@@ -276,18 +285,21 @@ impl Redactor {
 fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
     let variables = variables.into_iter().map(|(name, it)| (format!("the value of {name}"), it));
     let written = literals(words).into_iter();
-    let written = written.map(|range| ("a literal password".into(), words[range].to_string()));
+    let written = written.map(|range| (LITERAL.into(), words[range].to_string()));
     let mut all = Vec::from_iter(variables.chain(written));
     let words = secrets::without_literals(words);
     all.retain(|(_, value)| is_distinctive(value) || !words.contains(value));
     // Replace the longest first, because one value may contain another.
     all.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
-    let suspect = |(what, value): (String, String)| {
+    all.into_iter().filter_map(Suspect::new).collect()
+}
+
+impl Suspect {
+    fn new((what, value): (String, String)) -> Option<Self> {
         let is_word = !is_distinctive(&value) && value.chars().all(char::is_lowercase);
         let is_ambiguous = is_word || value.parse::<f64>().is_ok();
-        Some(Suspect { what, pattern: Pattern::new(&value)?, is_ambiguous })
-    };
-    all.into_iter().filter_map(suspect).collect()
+        Some(Self { what, pattern: Pattern::new(&value)?, is_ambiguous })
+    }
 }
 
 /// Returns a path with its last name only. The directory of a user has the name of the user.

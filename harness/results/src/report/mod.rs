@@ -74,6 +74,16 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
+/// Whether a file is a JUnit report that any release has written.
+pub fn is_junit(file: &Path) -> bool {
+    output_file::has_mark(file, r#"<testsuites name="faultline""#)
+}
+
+/// Whether a file is a page that any release has written.
+pub fn is_page(file: &Path) -> bool {
+    output_file::has_mark(file, "content=\"default-src 'none'; base-uri 'none'; style-src 'sha256-")
+}
+
 /// Writes JUnit for one run directory or bare history.
 pub fn write_junit(path: &Path, run_verdict: &Judgement, file: &Path) -> anyhow::Result<()> {
     let text = if path.is_dir() {

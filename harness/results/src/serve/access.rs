@@ -2,16 +2,37 @@
 
 use std::net::IpAddr;
 
+use axum::extract::connect_info::Connected;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use axum::serve::IncomingStream;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use faultline_os::connection_owner;
 use sha2::{Digest, Sha256};
+use tokio::net::TcpListener;
 
-/// Who may read the runs: whoever knows the token, or without one, whoever uses this machine.
+/// Who may read the runs: whoever knows the token, or without one, the user who serves them.
 pub struct Access {
     /// The fingerprint of the token. Comparing it takes as long for every wrong token.
     token: Option<[u8; 32]>,
+}
+
+/// Who has opened a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Peer {
+    OwnUser,
+    Stranger,
+}
+
+impl Connected<IncomingStream<'_, TcpListener>> for Peer {
+    fn connect_info(stream: IncomingStream<'_, TcpListener>) -> Self {
+        let server = stream.io().local_addr();
+        match server.and_then(|server| connection_owner::is_own(*stream.remote_addr(), server)) {
+            Ok(true) => Self::OwnUser,
+            Ok(false) | Err(_) => Self::Stranger,
+        }
+    }
 }
 
 impl Access {
@@ -20,7 +41,7 @@ impl Access {
     }
 
     /// Returns the response to a request that is not permitted.
-    pub(super) fn refusal(&self, headers: &HeaderMap) -> Option<Response> {
+    pub(super) fn refusal(&self, headers: &HeaderMap, peer: Peer) -> Option<Response> {
         let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
         match self.token {
             Some(token) => {
@@ -34,6 +55,10 @@ impl Access {
                 let reason =
                     "the password is the token of `faultline serve`; any user name will do";
                 Some((StatusCode::UNAUTHORIZED, ask, reason).into_response())
+            }
+            None if peer != Peer::OwnUser => {
+                let reason = "only the user who started `faultline serve` may connect; to admit others, set FAULTLINE_TOKEN to a password";
+                Some((StatusCode::FORBIDDEN, reason).into_response())
             }
             // The domain of another site may lead to this machine (DNS rebinding). Its scripts
             // could read the runs.
@@ -79,7 +104,7 @@ mod tests {
 
     fn status(access: &Access, name: header::HeaderName, value: &str) -> Option<u16> {
         let headers = HeaderMap::from_iter([(name, value.parse().unwrap())]);
-        access.refusal(&headers).map(|refusal| refusal.status().as_u16())
+        access.refusal(&headers, Peer::OwnUser).map(|refusal| refusal.status().as_u16())
     }
 
     #[test]
@@ -91,7 +116,7 @@ mod tests {
         for host in ["evil.example", "localhost.evil.example:80", "192.0.2.1:80", "", "::"] {
             assert_eq!(status(&access, header::HOST, host), Some(403), "{host}");
         }
-        assert!(access.refusal(&HeaderMap::new()).is_some());
+        assert!(access.refusal(&HeaderMap::new(), Peer::OwnUser).is_some());
     }
 
     #[test]

@@ -12,7 +12,7 @@ mod metrics;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use axum::extract::{Path as Parts, Query, Request, State};
+use axum::extract::{ConnectInfo, Path as Parts, Query, Request, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{Html, IntoResponse, Response};
@@ -24,6 +24,7 @@ use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 
 pub use self::access::Access;
+use self::access::Peer;
 use self::metrics::Metrics;
 use crate::old_runs::{OldRun, list};
 use crate::report;
@@ -55,12 +56,17 @@ pub async fn run(listener: TcpListener, directory: PathBuf, access: Access) -> s
         .route("/campaigns/{campaign}/trials/{id}/{run}/{directory}/{file}", get(campaign_run_file))
         .layer(middleware::from_fn_with_state(server.clone(), guard))
         .with_state(server);
-    serve(listener, router).await
+    serve(listener, router.into_make_service_with_connect_info::<Peer>()).await
 }
 
 /// Refuses strangers, and forbids other sites to use the responses.
-async fn guard(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
-    let mut response = match server.access.refusal(request.headers()) {
+async fn guard(
+    State(server): State<Arc<Server>>,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let mut response = match server.access.refusal(request.headers(), peer) {
         Some(refusal) => refusal,
         None => next.run(request).await,
     };

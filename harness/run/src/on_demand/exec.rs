@@ -67,7 +67,9 @@ impl Handler {
             let path = path.clone();
             self.spawner.call(move || path.is_dir())
         };
-        program.directory = program.directory.or_else(|| directory.filter(is_visible));
+        if let Some(directory) = directory.filter(is_visible) {
+            program.start_in(&directory).context("cannot provide the working directory")?;
+        }
         Ok((program, placement))
     }
 

@@ -21,7 +21,7 @@ pub(crate) use self::access::Access;
 pub use self::access::is_in_image;
 pub(crate) use self::handler::{Handler, RequestHook};
 pub(crate) use self::ports::Ports;
-pub use self::ports::Publication;
+pub use self::ports::{PortOptions, Publication};
 pub(crate) use self::socket::Server;
 pub use self::socket::{SOCKET_VARIABLE, connect, socket_of};
 pub use crate::faults::{FaultSummary, Healed};

@@ -6,11 +6,12 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::num::NonZeroU16;
 use std::str::FromStr;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Once};
 
 use anyhow::{Context, ensure};
 use faultline_base::console::err;
 use faultline_net::{Destination, Links, PublishedPort};
+use faultline_os::connection_owner;
 use faultline_spec::workload::{LinkKind, Workload};
 use faultline_systems::system_file::file::SystemFile;
 
@@ -19,6 +20,14 @@ use crate::leader_address::LeaderAddress;
 
 /// The name of the ports that follow the leader. No node can have it.
 pub(super) const LEADER: &str = "leader";
+
+/// The ports to publish.
+#[derive(Clone, Debug, Default)]
+pub struct PortOptions {
+    pub ports: Vec<Publication>,
+    /// Whether other users of the machine may connect too.
+    pub is_for_all_users: bool,
+}
 
 /// A value of `--publish`.
 #[derive(Clone, Debug)]
@@ -81,13 +90,13 @@ impl fmt::Display for Publication {
 
 /// The published ports of a run.
 pub(crate) struct Ports {
-    wanted: Vec<Publication>,
+    wanted: PortOptions,
     /// The ports that are open, by node and port of the node.
     open: Mutex<BTreeMap<(String, u16), PublishedPort>>,
 }
 
 impl Ports {
-    pub(crate) fn new(wanted: Vec<Publication>) -> Self {
+    pub(crate) fn new(wanted: PortOptions) -> Self {
         Self { wanted, open: Mutex::default() }
     }
 
@@ -100,7 +109,7 @@ impl Ports {
         leader: Option<&Arc<LeaderAddress>>,
     ) -> anyhow::Result<()> {
         let mut open = self.lock();
-        for wanted in &self.wanted {
+        for wanted in &self.wanted.ports {
             let failed = || format!("cannot publish {wanted}");
             for name in wanted.names(workload).with_context(failed)? {
                 let Entry::Vacant(entry) = open.entry((name.clone(), wanted.port)) else {
@@ -112,7 +121,13 @@ impl Ports {
                 } else {
                     vec![name.clone()]
                 };
-                let destination = Box::new(Endpoint { name, leader, hosts: hosts.clone() });
+                let destination = Box::new(Endpoint {
+                    name,
+                    leader,
+                    hosts: hosts.clone(),
+                    is_for_all_users: self.wanted.is_for_all_users,
+                    refusal: Once::new(),
+                });
                 let port = PublishedPort::open(links, &nodes, wanted.port, destination);
                 entry.insert(port.with_context(failed)?);
             }
@@ -155,6 +170,9 @@ struct Endpoint {
     name: String,
     leader: Option<Arc<LeaderAddress>>,
     hosts: Hosts,
+    is_for_all_users: bool,
+    /// Only the first refusal is reported, so that no other user can fill the log.
+    refusal: Once,
 }
 
 impl Destination for Endpoint {
@@ -167,5 +185,20 @@ impl Destination for Endpoint {
 
     fn is_down(&self, node: &str) -> bool {
         self.hosts.is_down(node)
+    }
+
+    fn admits(&self, client: SocketAddr, address: SocketAddr) -> bool {
+        if self.is_for_all_users {
+            return true;
+        }
+        let why = match connection_owner::is_own(client, address) {
+            Ok(true) => return true,
+            Ok(false) => "it is not one of your user".into(),
+            Err(error) => format!("the kernel does not name its user ({error})"),
+        };
+        self.refusal.call_once(|| {
+            err!("faultline: refused a connection to {address}, because {why}; --publish-to-all admits any user");
+        });
+        false
     }
 }

@@ -9,7 +9,7 @@ use faultline_base::harness_mutant::HarnessMutant;
 use faultline_os::processes::Programs;
 use faultline_spec::plan::Schedule;
 
-use crate::on_demand::Publication;
+use crate::on_demand::PortOptions;
 
 /// The options of a run, from the command line.
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ pub struct Options {
     /// Whether the cluster of a failing run stays alive.
     pub hold: bool,
     /// The ports that the host can reach during a test, or while the cluster is held.
-    pub publish: Vec<Publication>,
+    pub publish: PortOptions,
     /// For `faultline up`: gets the run directory when the cluster takes requests.
     pub ready: Option<mpsc::Sender<PathBuf>>,
     pub limits: Limits,

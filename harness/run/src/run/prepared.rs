@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use faultline_base::lock::Lock;
+use faultline_base::output_file;
 use faultline_base::recorder::Recorder;
 use faultline_base::run_directory::{RunDirectory, RunInfo};
 use faultline_os::processes::{fingerprint, sha256};
@@ -155,7 +156,7 @@ impl Preparation<'_> {
 
 /// Waits until no other run forms this cluster.
 async fn lock(cluster: &Path) -> std::io::Result<Lock> {
-    std::fs::create_dir_all(cluster.parent().unwrap_or(cluster))?;
+    output_file::ensure_directory(cluster.parent().unwrap_or(cluster))?;
     loop {
         if let Some(lock) = Lock::take(File::create(cluster.with_extension("lock"))?) {
             return Ok(lock);

@@ -1,6 +1,7 @@
 //! The system under test of a run: its processes, links and clients.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -453,7 +454,10 @@ fn spawner(directory: &RunDirectory, links: &dyn Links, isolated: bool) -> anyho
     let hosts = match links.hosts() {
         Some(text) => {
             let path = directory.file("hosts");
-            output_file::write_text(&path, &text).context("cannot write the node names")?;
+            // It becomes `/etc/hosts`, also for nodes that run as another user.
+            let written = output_file::write_text(&path, &text)
+                .and_then(|()| std::fs::set_permissions(&path, PermissionsExt::from_mode(0o644)));
+            written.context("cannot write the node names")?;
             Some(path)
         }
         None => None,

@@ -35,6 +35,7 @@ impl Audit {
     /// Starts or resumes an audit. `inputs` identifies its binaries and workloads. Results of other
     /// ones are an error, because they say nothing about these.
     pub fn open(directory: &Path, inputs: &str) -> anyhow::Result<Self> {
+        Owner::Campaign.claim(directory)?;
         let mut outcomes = Outcomes::new();
         let mut is_new = true;
         let mut log = Log::open(&Owner::Campaign.log(directory), "audit", |line| {

@@ -6,14 +6,17 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
+use faultline_base::output_file::{self, LineFile};
 use serde::Serialize;
 use walkdir::{DirEntry, WalkDir};
 
 use super::log::Log;
-use super::process::{MESSAGES, remove_killed_run};
+use super::process::remove_killed_run;
 
 /// The directory of the runs.
 pub const RUNS: &str = "trials";
+/// The directory of a search with the workload and the bundle of each finding.
+pub const FINDINGS: &str = "findings";
 /// The directory of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
 pub(crate) const DATA: &str = "data";
 
@@ -27,6 +30,48 @@ pub enum Owner {
 impl Owner {
     pub(crate) fn log(self, directory: &Path) -> PathBuf {
         directory.join(if self == Self::Campaign { "trials.jsonl" } else { "search.jsonl" })
+    }
+
+    /// Makes a directory that of this owner, by creating its log. Fails if it has a file that the
+    /// owner would replace, and has not written.
+    pub fn claim(self, directory: &Path) -> anyhow::Result<()> {
+        let name = directory.display();
+        let other = if self == Self::Search { Self::Campaign } else { Self::Search };
+        ensure!(
+            !other.log(directory).exists(),
+            "{name} has a {}: name another --out",
+            other.name()
+        );
+        if self.log(directory).exists() {
+            return Ok(());
+        }
+        if let Some(path) =
+            self.files().iter().map(|it| directory.join(it)).find(|it| is_in_use(it))
+        {
+            let owner = self.name();
+            bail!(
+                "{} belongs to no {owner}, and would be replaced: name another --out",
+                path.display()
+            );
+        }
+        let created = std::fs::create_dir_all(directory)
+            .and_then(|()| LineFile::append(&self.log(directory)));
+        created.map(drop).with_context(|| format!("cannot write to {name}"))
+    }
+
+    /// Whether a directory has a log with a line in it.
+    pub fn has_begun(self, directory: &Path) -> bool {
+        self.log(directory).metadata().is_ok_and(|log| log.len() > 0)
+    }
+
+    /// Lists what it writes beside its log. An audit has the log of a campaign.
+    fn files(self) -> &'static [&'static str] {
+        match self {
+            Self::Campaign => {
+                &[RUNS, "report.html", "summary.md", "campaign.json", "junit.xml", "audit.json"]
+            }
+            Self::Search => &[RUNS, "report.html", "summary.md", "search.json", FINDINGS],
+        }
     }
 
     fn name(self) -> &'static str {
@@ -70,7 +115,7 @@ impl<C: Contents> Archive<C> {
     /// If another process is writing there, if the directory has other files or an unreadable log,
     /// or if it has results and `resumes` is false.
     pub fn open(directory: &Path, resumes: bool) -> anyhow::Result<Self> {
-        refuse_others(directory, C::OWNER)?;
+        C::OWNER.claim(directory)?;
         let name = directory.display();
         let mut state = C::default();
         let replay = |line: &str| state.add_line(line).map(drop);
@@ -141,7 +186,7 @@ pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
         let copy = to.join(entry.path().strip_prefix(from)?);
         let unwritable = || format!("cannot write {}", copy.display());
         if entry.depth() == 0 || entry.file_type().is_dir() {
-            std::fs::create_dir_all(&copy).with_context(unwritable)?;
+            output_file::ensure_directory(&copy).with_context(unwritable)?;
         } else if entry.file_type().is_file() {
             std::fs::copy(entry.path(), &copy).with_context(unwritable)?;
         }
@@ -149,31 +194,13 @@ pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn is_data_of_run(entry: &DirEntry) -> bool {
-    entry.file_name() == DATA && entry.path().with_file_name("run.json").exists()
+/// Whether something other than an empty directory has a path.
+fn is_in_use(path: &Path) -> bool {
+    path.symlink_metadata().is_ok() && !path.read_dir().is_ok_and(|mut it| it.next().is_none())
 }
 
-/// Fails if the directory has the other kind of log, or files that opening it would remove.
-fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
-    let name = directory.display();
-    let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
-    ensure!(!other.log(directory).exists(), "{name} has a {}: name another --out", other.name());
-
-    // Without its log, a campaign starts over and removes all directories in `trials`. So these
-    // must be empty, or look like runs.
-    let is_disposable = |path: &Path| {
-        let is_empty = || path.read_dir().is_ok_and(|mut it| it.next().is_none());
-        if owner != Owner::Campaign {
-            return false;
-        }
-        !path.is_dir() || path.join(MESSAGES).exists() || is_empty()
-    };
-    let mut entries = directory.join(RUNS).read_dir().into_iter().flatten().flatten();
-    ensure!(
-        owner.log(directory).exists() || entries.all(|it| is_disposable(&it.path())),
-        "{name}/{RUNS} is not empty: name another --out"
-    );
-    Ok(())
+fn is_data_of_run(entry: &DirEntry) -> bool {
+    entry.file_name() == DATA && entry.path().with_file_name("run.json").exists()
 }
 
 #[cfg(test)]

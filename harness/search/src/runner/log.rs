@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use faultline_base::bounded_file::read_text;
 use faultline_base::lock::Lock;
 use faultline_base::output_file::LineFile;
@@ -31,8 +31,12 @@ impl Log {
         let file = LineFile::append(path).with_context(unwritable)?;
         let lock = Lock::take(file.file().try_clone()?)
             .with_context(|| format!("another {writer} is writing to {}", directory.display()))?;
+        let complete = Self::read(path, replay)?;
+        // Only a line that it has accepted shows that the file is not the user's.
+        let is_log = complete > 0 || file.file().metadata()?.len() == 0;
+        ensure!(is_log, "{} is no log of a {writer}: name another --out", path.display());
         // A line that was torn by a kill would swallow the next one.
-        file.file().set_len(Self::read(path, replay)?).with_context(unwritable)?;
+        file.file().set_len(complete).with_context(unwritable)?;
         Ok(Self { file, _lock: lock })
     }
 

@@ -26,7 +26,7 @@ use faultline_os::resources::Shortage;
 use faultline_spec::workload::{LinkKind, Workload};
 use tokio_util::sync::CancellationToken;
 
-pub use archive::{Archive, Contents, Owner, RUNS};
+pub use archive::{Archive, Contents, FINDINGS, Owner, RUNS};
 pub(crate) use archive::{DATA, copy_runs};
 pub(crate) use conclusion::exit_code_number;
 pub use conclusion::may_repeat;

@@ -15,6 +15,7 @@ use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::child::wait_within;
 use faultline_base::console::err;
+use faultline_base::output_file;
 use faultline_base::run_directory::logs::kinds;
 use faultline_base::sanitize;
 use faultline_os::ledger::cleanup;
@@ -119,7 +120,7 @@ impl RunPlan {
         let messages = directory.join(MESSAGES);
 
         let mut command = self.child(&directory, &out.join(PREPARED), shortcuts)?;
-        command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
+        command.stdout(output_file::create(&output)?).stderr(output_file::create(&messages)?);
         let began = Instant::now();
         let status = wait(command.spawn()?, stop)?;
         // A scheduler terminates all processes of a job, and may reach this one after its child.

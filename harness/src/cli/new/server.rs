@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use checker::verdict::ExitCode;
 use faultline_base::console::{err, out};
 use faultline_base::sanitize;
+use faultline_spec::template::Template;
 use faultline_spec::workload::ObjectKind;
 use faultline_spec::yaml::suggest;
-use faultline_systems::load::{self, ADAPTER_FILE, Protocol, ServerDraft};
+use faultline_systems::load::{self, ADAPTER_FILE, NodePath, Password, Protocol, ServerDraft};
 use faultline_systems::system_file::file::{SystemFile, lists_peers};
 
 use super::super::command::quoted;
@@ -29,13 +30,16 @@ struct Written(Vec<PathBuf>);
 pub(super) fn from_command(arguments: &NewArguments, protocol: Protocol) -> Exit {
     let (workload, system) = file_names(arguments)?;
     let system_path = workload.with_file_name(&system);
-    let command = words(&arguments.command)?;
+    let mut command = words(&arguments.command)?;
+    let passwords = load::take_passwords(&mut command[1..]);
+    command.iter().try_for_each(|word| check_template(word))?;
     let port = arguments.port.or_else(|| protocol.default_port());
     let port = port.ok_or_else(|| usage("add --port with the port at which clients connect"))?;
     let has_peers = lists_peers(&command.join(" "));
     let nodes = arguments.nodes.unwrap_or(if has_peers { CLUSTER_SIZE } else { 1 });
     let draft = ServerDraft {
         command: &command,
+        passwords: &passwords,
         protocol,
         port,
         kind: object_kind(arguments.kind.as_deref())?,
@@ -68,7 +72,11 @@ pub(super) fn from_command(arguments: &NewArguments, protocol: Protocol) -> Exit
         err!("the command lists no peers, so the gate tests one node; --nodes 3 tests a cluster");
     }
     for argument in &command[1..] {
-        explain_argument(argument);
+        explain_argument(argument, draft.path_in(argument));
+    }
+    for Password { variable, is_set, .. } in &passwords {
+        let step = if *is_set { "" } else { "; export it with that value" };
+        err!("a password of the command is not stored, but read from the secret {variable}{step}");
     }
     Ok(ExitCode::Valid)
 }
@@ -135,24 +143,32 @@ fn origin(file: &Path) -> PathBuf {
     }
 }
 
+fn check_template(word: &str) -> Result<(), ExitCode> {
+    Template::parse(word).map(drop).map_err(|why| {
+        let advice = "for literal braces, put the text between {% raw %} and {% endraw %}";
+        usage(format!("{}; {advice}", sanitize::line(&why)))
+    })
+}
+
 /// Warns if an argument means something else for a node than in the user's shell.
-fn explain_argument(argument: &str) {
+fn explain_argument(argument: &str, on_node: Option<NodePath>) {
     let (_, path) = load::split_flag(argument);
     let name = sanitize::line(&path.display());
-    if argument.is_empty() {
-        err!(
+    match on_node {
+        Some(NodePath::Copy(_)) => err!(
+            "each node gets its own copy of `{name}`. If that is the server's data, write a path \
+             in \"{{{{ node.data }}}}\" instead, where it starts empty and disk faults reach it"
+        ),
+        Some(NodePath::Own(_)) => err!("`{name}` is moved into the data directory of each node"),
+        None if argument.is_empty() => err!(
             "an empty argument is left out. If the server needs it, start it through a shell: \
              -- sh -c 'exec server --save \"\"'"
-        );
-    } else if path.is_relative() && path.is_dir() {
-        err!(
-            "`{name}` is a directory here, but each node runs in its own. If all nodes read it, \
-             write \"{{{{ here }}}}/{name}\""
-        );
-    } else if path.is_relative() && path.is_file() {
-        err!(
-            "all nodes get the file `{name}` of this directory; if they write it, remove its path"
-        );
+        ),
+        None if path.is_relative() && path.is_dir() => err!(
+            "`{name}` is a directory here, but each node runs in its own. If nodes read it, write \
+             \"{{{{ node.here }}}}/{name}\""
+        ),
+        Some(NodePath::Shared(_)) | None => {}
     }
 }
 

@@ -28,7 +28,10 @@ use serde_json::json;
 
 pub use faultline_spec::workload::is_file;
 
-pub use self::draft::{ADAPTER_FILE, Draft, GateStep, Protocol, ServerDraft, Topology, split_flag};
+pub use self::draft::{
+    ADAPTER_FILE, Draft, GateStep, NodePath, Password, Protocol, ServerDraft, Topology, split_flag,
+    take_passwords,
+};
 pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;

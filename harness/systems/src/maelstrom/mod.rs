@@ -16,7 +16,8 @@ mod schema;
 mod services;
 mod topology;
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ use anyhow::Context;
 use async_trait::async_trait;
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::MessageLinks;
+use faultline_os::private_root::PrivateRoot;
 use faultline_spec::workload::MaelstromProgram;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -56,6 +58,8 @@ pub struct Maelstrom {
     program: Arc<MaelstromProgram>,
     path: PathBuf,
     nodes: Vec<String>,
+    /// The files of the host as each node sees them.
+    roots: BTreeMap<String, Arc<PrivateRoot>>,
     bodies: Bodies,
     directory: RunDirectory,
     links: MaelstromLinks,
@@ -73,10 +77,18 @@ impl Maelstrom {
     ) -> anyhow::Result<Self> {
         let path = program_path(program).with_context(|| why_not_found(program))?;
         let kind = setup.workload.workload.kind;
+        let nodes = setup.workload.system.node_names();
+        let mut roots = BTreeMap::new();
+        for node in &nodes {
+            // The whole directory of the node is its data, which faults reach.
+            let own = std::path::absolute(setup.directory.data(&format!("{node}.files")))?;
+            roots.insert(node.clone(), Arc::new(PrivateRoot::new(&own, setup.spawner, None)));
+        }
         Ok(Self {
             program: program.clone(),
             path,
-            nodes: setup.workload.system.node_names(),
+            nodes,
+            roots,
             bodies: Bodies { kind, set_workload: program.set_workload },
             directory: setup.directory.clone(),
             outputs: Outputs::new(links.clone(), setup.recorder.clone()),
@@ -155,15 +167,16 @@ impl System for Maelstrom {
         let (input, init) = self.links.connect(start.node, init).context("cannot open a pipe")?;
         self.outputs.begin(start.node, init);
 
-        let directory = Some(&self.program.directory).filter(|dir| !dir.as_os_str().is_empty());
-        let main = Program {
+        let mut main = Program {
             path: self.path.clone(),
             arguments: self.program.arguments.clone(),
             environment: vec![(DATA_VARIABLE.into(), data.display().to_string())],
             input: Some(Arc::new(input)),
-            directory: directory.cloned(),
+            root: self.roots.get(start.node).cloned(),
             ..Program::default()
         };
+        let started = main.start_in(&Path::new(".").join(&self.program.directory));
+        started.context("cannot provide the working directory")?;
         Ok(Launch { main, sidecars: Vec::new(), stop: Stop::default(), configuration: Vec::new() })
     }
 

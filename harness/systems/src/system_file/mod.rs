@@ -41,7 +41,7 @@ use self::file::{Leadership, SystemFile, keep};
 pub use self::nodes::companions::{
     Omission, Omissions, StoredCompanions, command_inputs, is_private,
 };
-use self::nodes::host_network::HostNetwork;
+use self::nodes::host_network::{HostNetwork, refuse_exposed_nodes};
 pub use self::nodes::hosts::LeaderName;
 pub use self::nodes::images::image_digests;
 use self::nodes::installation::data_directory;
@@ -187,6 +187,10 @@ impl SystemFromFile {
         }
     }
 
+    fn check_exposure(&self) -> Result<(), String> {
+        if self.section.uses_host_network() { refuse_exposed_nodes() } else { Ok(()) }
+    }
+
     fn requester(&self) -> Requester {
         Requester::new(self.context.launcher.clone())
     }
@@ -243,6 +247,7 @@ impl System for SystemFromFile {
     }
 
     async fn all_ready(&self) -> Result<(), SetupError> {
+        self.check_exposure()?;
         self.host_network.iter().try_for_each(HostNetwork::check_when_ready)?;
         self.file.set_up(&self.nodes, self.is_prepared).await?;
         self.readiness.note_setup();
@@ -257,6 +262,7 @@ impl System for SystemFromFile {
     }
 
     fn check_port_conflicts(&self) -> Result<(), String> {
+        self.check_exposure()?;
         self.host_network.iter().try_for_each(HostNetwork::check_at_end)
     }
 

@@ -4,7 +4,9 @@ mod archive;
 mod storage;
 
 use serde_json::json;
-use test_support::{Place, can_lose_power, can_skew_clocks, check, installed, repository};
+use test_support::{
+    Place, can_lose_power, can_skew_clocks, check, expect, installed, is_root, repository,
+};
 
 use self::archive::build;
 
@@ -46,6 +48,20 @@ fn image_runs_as_its_configuration_says() {
     let expected = "/var/lib/db  last|999:998 /var/lib/db /work n1 image file|seed conf 12|\n";
     assert!(log.contains(expected), "{log}");
     assert_eq!(place.read("runs/latest/data/n1/data/seed"), "seed ");
+}
+
+#[test]
+fn ordinary_user_runs_an_image_twice() {
+    if !installed("busybox") || !is_root() {
+        return;
+    }
+    let place = Place::new();
+    let script = "mkdir /var/lib/db/first && echo up; sleep 99";
+    build(&place, "app.tar", &[], "", json!({ "Cmd": ["sh", "-c", script] }));
+    system(&place, "image: 'docker-archive:app.tar'", "ready: { log: up }");
+    place.file("w.yaml", WORKLOAD);
+    let twice = "faultline run w.yaml --repeat 2 --retries 2; faultline prune --keep 0";
+    expect(&place, &place.shell_as(65_534, twice).output().unwrap(), 0, &["2 passed"]);
 }
 
 #[test]

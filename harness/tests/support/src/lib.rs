@@ -10,7 +10,7 @@ pub mod scheduler;
 pub use self::address::own_address;
 pub use self::place::{PATH, Place, check, expect, repository, signal, text, unwrapped};
 pub use self::requirements::{
-    can_lose_power, can_skew_clocks, has_namespaces, installed, shared_data, skip_unless_required,
-    skip_without,
+    can_lose_power, can_skew_clocks, has_namespaces, installed, is_root, shared_data,
+    skip_unless_required, skip_without,
 };
 pub use self::samples::{RELEASES, samples_of, unpack, unpack_release};

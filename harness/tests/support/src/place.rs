@@ -1,5 +1,6 @@
 //! Running the real binary, and looking for what it leaves behind.
 
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::LazyLock;
@@ -75,6 +76,34 @@ impl Place {
         command.env("FAULTLINE_CACHE", self.path().join("cache"));
         let path = format!("{}:{}", self.path().join("bin").display(), *PATH);
         command.env("PATH", path);
+        command
+    }
+
+    /// Gives this directory to an ordinary user, and returns a shell script that runs in it as that
+    /// user. Only root can do that. The user may be unable to reach the binary, so it gets a copy.
+    pub fn shell_as(&self, user: u32, script: &str) -> Command {
+        let bin = self.path().join("bin");
+        if !bin.join("faultline").exists() {
+            std::fs::create_dir_all(&bin).unwrap();
+            // A file that this process had open for writing could still be open in a fork of it.
+            assert!(Command::new("cp").arg(&*BINARY).arg(&bin).status().unwrap().success());
+            let mut chown = Command::new("chown");
+            assert!(
+                chown
+                    .args(["-R", &format!("{user}:{user}")])
+                    .arg(self.path())
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+        }
+        let mut command = Command::new("sh");
+        command.args(["-ec", script]).current_dir(self.path()).stdin(Stdio::null());
+        command
+            .env_clear()
+            .env("HOME", self.path())
+            .env("PATH", format!("{}:/usr/bin:/bin", bin.display()));
+        command.uid(user).gid(user);
         command
     }
 

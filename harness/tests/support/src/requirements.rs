@@ -44,6 +44,15 @@ pub fn has_namespaces() -> bool {
     works
 }
 
+/// Whether this test can start programs as other users. If not, it is skipped.
+pub fn is_root() -> bool {
+    let is_root = rustix::process::geteuid().is_root();
+    if !is_root {
+        skip_without("root");
+    }
+    is_root
+}
+
 /// Whether this architecture has the fault `clock`. If not, the test is skipped.
 pub fn can_skew_clocks() -> bool {
     let works = cfg!(target_arch = "x86_64");

@@ -92,7 +92,7 @@ pub fn has_private_key(text: &str) -> bool {
 
 /// Whether a value may be the secret itself. Templates, variables, paths and flags only say where
 /// one is.
-fn is_literal(value: &str) -> bool {
+pub fn is_literal(value: &str) -> bool {
     let is_variable = |name: &str| !name.contains(char::is_lowercase);
     !is_switch(value)
         && value.contains(char::is_alphanumeric)

@@ -283,7 +283,7 @@ pub(super) fn options() -> Options {
         ends_after_violation: false,
         watches: true,
         hold: false,
-        publish: Vec::new(),
+        publish: Default::default(),
         ready: None,
         limits: Default::default(),
         compresses: false,

@@ -1,6 +1,8 @@
 //! Generates the YAML of a new workload and of a new system file, with comments for the user.
 
 mod adapter;
+mod passwords;
+mod paths;
 mod server;
 mod steps;
 #[cfg(test)]
@@ -11,7 +13,9 @@ use std::time::Duration;
 
 use faultline_spec::workload::{ObjectKind, SystemKind, duration_words, is_file};
 
-pub use self::server::{ADAPTER_FILE, Protocol, ServerDraft, split_flag};
+pub use self::passwords::{Password, take_passwords};
+pub use self::paths::{NodePath, split_flag};
+pub use self::server::{ADAPTER_FILE, Protocol, ServerDraft};
 pub use self::steps::{GateStep, Topology};
 use crate::system_file::file::SystemFile;
 

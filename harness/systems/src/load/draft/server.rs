@@ -9,6 +9,8 @@ use clap::ValueEnum;
 use faultline_spec::plan::Operation;
 use faultline_spec::workload::ObjectKind;
 
+use super::passwords::Password;
+use super::paths::{NodePath, split_flag};
 use crate::system_file::file::clients::names::template_names;
 
 /// The name of the adapter, which stands beside the system file.
@@ -33,6 +35,8 @@ pub enum Protocol {
 pub struct ServerDraft<'a> {
     /// The server's program and its arguments, which may be templates.
     pub command: &'a [String],
+    /// The secrets that the command refers to.
+    pub passwords: &'a [Password],
     pub protocol: Protocol,
     /// The port for clients.
     pub port: u16,
@@ -59,15 +63,18 @@ impl ServerDraft<'_> {
     /// Returns the text of the system file.
     pub fn text(&self) -> String {
         let nodes = self.nodes.map(|nodes| format!("search: {{ nodes: [{nodes}] }}\n"));
-        let parts = [
-            HEAD,
-            &self.node(),
-            &nodes.unwrap_or_default(),
-            self.ready(),
-            &self.leader(),
-            &self.clients(),
-        ];
-        parts.concat().replace("@PORT@", &self.port.to_string())
+        let rest = [&nodes.unwrap_or_default(), self.ready(), &self.leader(), &self.clients()];
+        let rest = rest.concat().replace("@PORT@", &self.port.to_string());
+        [HEAD, &self.secrets(), &self.node(), &rest].concat()
+    }
+
+    /// Returns what a node gets for the path in an argument, if it has one.
+    pub fn path_in(&self, argument: &str) -> Option<NodePath> {
+        if argument.contains("{{") {
+            None
+        } else {
+            NodePath::of(split_flag(argument).1, self.origin)
+        }
     }
 
     /// Returns the skeleton of the adapter, if the file has one.
@@ -76,6 +83,17 @@ impl ServerDraft<'_> {
             return None;
         }
         Some(super::adapter::skeleton(&self.operations()))
+    }
+
+    fn secrets(&self) -> String {
+        if self.passwords.is_empty() {
+            return NO_SECRETS.into();
+        }
+        let line = |it: &Password| format!("  {}: {{ secret_env: {} }}\n", it.name, it.variable);
+        format!(
+            "with:   # runs read these from the environment\n{}",
+            String::from_iter(self.passwords.iter().map(line))
+        )
     }
 
     fn node(&self) -> String {
@@ -89,24 +107,17 @@ impl ServerDraft<'_> {
         let mut text = format!("node:\n  program: {}\n  arguments:", scalar(&program));
         text += if arguments.is_empty() { " []\n" } else { "\n" };
         for argument in arguments {
-            text += &format!("    - {}\n", scalar(&self.with_file_path(argument)));
+            let argument = match self.path_in(argument) {
+                Some(path) => [split_flag(argument).0, path.text()].concat(),
+                None => argument.clone(),
+            };
+            text += &format!("    - {}\n", scalar(&argument));
         }
         text += NODE;
         if self.protocol == Protocol::Postgres {
             text += POSTGRES_NODE;
         }
         text + "tmp: per-node   # as on separate machines\n"
-    }
-
-    /// Nodes run in their data directories, so a file that an argument names needs its full path.
-    fn with_file_path(&self, argument: &str) -> String {
-        let (flag, path) = split_flag(argument);
-        if path.is_absolute() || !path.is_file() {
-            return argument.into();
-        }
-        let path = self.origin.join(path.strip_prefix(".").unwrap_or(path));
-        let here = if path.is_absolute() { "" } else { "{{ here }}/" };
-        format!("{flag}{here}{}", path.display())
     }
 
     fn ready(&self) -> &'static str {
@@ -137,6 +148,11 @@ impl ServerDraft<'_> {
             Protocol::Redis => REDIS_CLIENT.into(),
             Protocol::Postgres => POSTGRES_CLIENT.into(),
             Protocol::Adapter => ADAPTER_CLIENT.replace("@FILE@", ADAPTER_FILE),
+        };
+        let client = if self.passwords.is_empty() {
+            client
+        } else {
+            client.replace("#password:", "password:")
         };
         let rules = if self.protocol == Protocol::Http { HTTP_RULES } else { "" };
         format!("\n{rules}clients:\n  {}:\n{client}", self.kind.name())
@@ -171,26 +187,40 @@ impl ServerDraft<'_> {
     }
 }
 
-/// Splits `--config=a.toml` after the `=`. Without one, the whole argument may be a path.
-pub fn split_flag(argument: &str) -> (&str, &Path) {
-    let (flag, value) = argument.split_at(argument.find('=').map_or(0, |at| at + 1));
-    (flag, Path::new(value))
-}
-
 /// Writes a string as YAML, in quotes unless it is a plain word.
 pub(super) fn scalar(text: &str) -> String {
     let is_word = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_./=".contains(it));
     let stays_text = serde_yaml::from_str::<serde_yaml::Value>(text).is_ok_and(|it| it.is_string());
-    if is_word && stays_text { text.into() } else { serde_json::Value::from(text).to_string() }
+    if is_word && stays_text {
+        return text.into();
+    }
+    let mut quoted = String::new();
+    for character in serde_json::Value::from(text).to_string().chars() {
+        // JSON leaves these as they are, but YAML refuses them, or takes them for line ends.
+        if character.is_control()
+            || matches!(character, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
+        {
+            quoted += &format!("\\u{:04x}", u32::from(character));
+        } else {
+            quoted.push(character);
+        }
+    }
+    quoted
 }
 
 const HEAD: &str = "\
 # How to start your server and talk to it. `faultline doctor` on this file shows what to correct.
 ";
 
-const NODE: &str = r#"    # Each node has an address of its own, and must listen on it or on 0.0.0.0, not on 127.0.0.1:
+const NO_SECRETS: &str = "\
+# A password belongs in the environment, because each run stores this file:
+#with: { password: { secret_env: DB_PASSWORD } }
+";
+
+const NODE: &str = r#"    # Each node has an address of its own, and must listen on it, not on 127.0.0.1:
     #   {{ node.address }}   {{ node.name }}, which is n1, n2, …   {{ node.number }}, from 1
-    # Its state belongs in the directory {{ node.data }}. This file is in {{ here }}.
+    # Its state belongs in the directory {{ node.data }}. {{ node.here }} is its own copy of the
+    # directory of this file, and {{ here }} is the original, which all nodes and runs share.
     # A list of the other nodes, and one of all nodes:
     #   "{{ peers | map(attribute='address') | join(',') }}"
     #   "{% for it in nodes %}{{ it.name }}={{ it.address }}:7000{{ ',' if not loop.last }}{% endfor %}"
@@ -297,7 +327,7 @@ const REDIS_CLIENT: &str = "    \
     # The client knows a missing key, and a follower's READONLY or MOVED. `cas` needs EVAL.
     redis:
       port: @PORT@
-      #password: secret
+      #password: \"{{ with.password }}\"
       #wait: 1   # a write counts only if WAIT confirms it on so many replicas
 ";
 
@@ -308,7 +338,7 @@ const POSTGRES_CLIENT: &str = "    \
       isolation: serializable
       user: postgres
       database: postgres
-      #password: secret
+      #password: \"{{ with.password }}\"
 ";
 
 const ADAPTER_CLIENT: &str = r#"    # The adapter says what a missing key is, and a follower's refusal.

@@ -92,7 +92,16 @@ fn enable_all(text: &str) -> String {
 fn system_file_is_valid_as_written_and_with_all_its_options() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("system.yaml");
-    let command = ["server", "--at={{ node.address }}", "yes", "007", "a: b # c"].map(String::from);
+    let command = [
+        "server",
+        "--at={{ node.address }}",
+        "yes",
+        "007",
+        "a: b # c",
+        "@PORT@",
+        "a\u{85} \u{2028}\u{7f}\u{9b}",
+    ]
+    .map(String::from);
     for &protocol in Protocol::value_variants() {
         for &kind in ObjectKind::BUILT_IN {
             let is_unsupported = matches!(kind, ObjectKind::Lease | ObjectKind::Echo);
@@ -104,6 +113,7 @@ fn system_file_is_valid_as_written_and_with_all_its_options() {
                 let nodes = is_cluster.then_some(3);
                 let draft = ServerDraft {
                     command: &command,
+                    passwords: &[],
                     protocol,
                     port: 81,
                     kind,

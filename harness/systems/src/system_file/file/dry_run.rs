@@ -153,7 +153,8 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let known = |value: &Value| if value.is_null() { json!("1") } else { value.clone() };
     let with = file.values(&BTreeMap::new(), None);
     let with: BTreeMap<_, _> = with.iter().map(|(name, value)| (name, known(value))).collect();
-    let directories = json!({ "data": "/data", "files": "/files" });
+    let directories =
+        json!({ "data": "/data", "files": "/files", "root": "/root", "here": "/here" });
     let scope = if file.is_existing_cluster() { scope } else { with_fields(&scope, directories) };
     let member = scope.value("node");
     let others = scope.value("peers");

@@ -31,8 +31,8 @@ pub(crate) struct NodeSpec {
     /// Environment variables, by name.
     #[serde(default)]
     pub(crate) environment: BTreeMap<String, Template>,
-    /// The working directory of the process, which also receives its core dumps. Defaults to that
-    /// of `faultline`.
+    /// The working directory of the process, which also receives its core dumps. Defaults to a
+    /// private view of that of `faultline`.
     pub(crate) working_directory: Option<Template>,
     /// Files that are written before every start.
     #[serde(default)]

@@ -21,12 +21,14 @@ impl SystemFile {
             return Err(format!("`prepare` must be true or false, not {value}"));
         }
         let has_path = |file: &Template| {
-            ["node.data", "node.files"].iter().any(|path| file.source().contains(path))
+            ["node.data", "node.files", "node.here", "node.root"]
+                .iter()
+                .any(|path| file.source().contains(path))
         };
         let specs = self.node_specs();
         if specs.iter().flat_map(|(_, node)| node.initial_files.values()).any(has_path) {
             Err("a prepared cluster is copied to other directories, so `initial_files` \
-                 cannot use `node.data` or `node.files`: pass them as arguments"
+                 cannot use paths such as `node.data`: pass them as arguments"
                 .into())
         } else {
             Ok(())

@@ -168,6 +168,9 @@ impl Blueprint<'_> {
 pub(crate) fn seen_from(container: &Container, scope: &Scope) -> Scope {
     let mut node = scope.value("node").unwrap_or_default();
     node["files"] = FILES.into();
+    // An image can only read `here`, and its root is its own.
+    node["here"] = HERE.into();
+    node["root"] = "".into();
     if let Some(volume) = container.volumes.first() {
         node["data"] = json!(volume.target);
     } else if let Some(node) = node.as_object_mut() {

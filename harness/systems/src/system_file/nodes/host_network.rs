@@ -137,7 +137,7 @@ impl HostNetwork {
         other.map_or(Ok(()), |socket| Err(conflict(socket.local)))
     }
 
-    /// A single node may listen anywhere, because it has no peers whose requests it could get.
+    /// A single node may listen on 127.0.0.1, because it has no peers whose requests it could get.
     fn belongs_to_single_node(&self, listener: &TcpSocket) -> bool {
         self.node_addresses.len() == 1 && listener.belongs_to_descendant()
     }
@@ -148,6 +148,22 @@ impl HostNetwork {
 
     fn is_node(&self, address: SocketAddr) -> bool {
         self.node_addresses.contains(&address.ip())
+    }
+}
+
+/// Fails if a node in the network of the host listens where other machines can reach it. Test
+/// servers seldom have a password.
+pub(crate) fn refuse_exposed_nodes() -> Result<(), String> {
+    let is_exposed = |socket: &TcpSocket| socket.is_listening && !socket.local.ip().is_loopback();
+    let mut exposed = TcpSocket::all().into_iter().filter(is_exposed);
+    match exposed.find(TcpSocket::belongs_to_descendant) {
+        Some(socket) => Err(format!(
+            "a node listens on {}, where other machines can reach it, because it has no network \
+             of its own. Bind it to `node.address`, with an argument such as \
+             --bind '{{{{ node.address }}}}'",
+            socket.local
+        )),
+        None => Ok(()),
     }
 }
 
@@ -214,7 +230,7 @@ fn lock_name() -> std::io::Result<unix::SocketAddr> {
     unix::SocketAddr::from_abstract_name("faultline shared address")
 }
 
-const LOCKED: &str = "the node of another run listens on 0.0.0.0 or 127.0.0.1. Make it listen only \
+const LOCKED: &str = "the node of another run listens on 127.0.0.1. Make it listen only \
     on `node.address`, or start one run at a time (--jobs 1)";
 
 fn conflict(address: SocketAddr) -> String {

@@ -9,6 +9,7 @@ use anyhow::{Context, Error, bail, ensure};
 use faultline_base::run_directory::RunDirectory;
 use faultline_image::Image;
 use faultline_os::container::Container;
+use faultline_os::private_root::PrivateRoot;
 use faultline_os::processes::{Memory, User};
 use faultline_os::spawner::Spawner;
 use faultline_spec::template::{Scope, Template};
@@ -75,11 +76,12 @@ impl Installation<'_> {
         Ok(())
     }
 
-    /// Creates what the node lacks, and writes its files.
+    /// Creates what the node lacks, and writes its files. `root` is that of its last start.
     pub(crate) fn install(
         &self,
         namespace: Option<Arc<Namespace>>,
         memory: Option<Arc<Memory>>,
+        root: Option<Arc<PrivateRoot>>,
     ) -> anyhow::Result<Site> {
         let is_first = !self.node_directory.exists();
         let directories = [data_directory(&self.node_directory), self.node_directory.join("files")];
@@ -101,6 +103,8 @@ impl Installation<'_> {
                 let directory =
                     self.spec.working_directory.as_ref().map(|path| path.render(self.scope));
                 site.base.directory = directory.transpose().map_err(Error::msg)?.map(PathBuf::from);
+                site.base.root =
+                    Some(self.private_root(root.filter(|_| !is_first), site.base.user)?);
             }
         }
 
@@ -175,6 +179,20 @@ impl Installation<'_> {
             scope: self.scope,
             shares: &self.shares,
         })
+    }
+
+    /// Returns the node's own view of the host, with the files that its templates name in it.
+    fn private_root(
+        &self,
+        earlier: Option<Arc<PrivateRoot>>,
+        user: Option<User>,
+    ) -> anyhow::Result<Arc<PrivateRoot>> {
+        let root = earlier.unwrap_or_else(|| {
+            Arc::new(PrivateRoot::new(&self.node_directory, self.spawner, user))
+        });
+        let texts = Vec::from_iter(self.spec.templates().flat_map(|it| it.render(self.scope)));
+        root.provide(&texts).context("cannot give the node its own copy of a file")?;
+        Ok(root)
     }
 
     /// Mounts the root of the container, in the namespace of the node if it has one.

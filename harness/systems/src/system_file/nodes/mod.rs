@@ -24,7 +24,8 @@ use anyhow::{Context, Error, anyhow, ensure};
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::Links;
 use faultline_os::container::hosts_file;
-use faultline_os::processes::own_tmp;
+use faultline_os::private_root::PrivateRoot;
+use faultline_os::processes::{User, own_tmp};
 use faultline_os::spawner::Spawner;
 use faultline_spec::plan::CLIENTS;
 use faultline_spec::template::{Kept, Scope, Template};
@@ -103,7 +104,7 @@ impl Nodes {
                 let scope = if file.is_existing_cluster() {
                     scope
                 } else {
-                    with_directories(&scope, &root)
+                    with_directories(&scope, &root, &here)
                 };
                 scope
                     .with("with", &versions[0])
@@ -135,6 +136,7 @@ impl Nodes {
             namespaces: names.iter().filter_map(namespace).collect(),
         };
 
+        file.admit_users(setup.directory.path())?;
         let mut faults = setup.workload.faults.iter().flat_map(FaultRule::faults);
         names.iter().try_for_each(|name| nodes.check(name))?;
         if faults.any(|fault| matches!(fault, Fault::PowerLoss(_))) {
@@ -189,7 +191,9 @@ impl Nodes {
         let scope = self.scope(start);
         let node = self.installation(start.node, spec, &scope)?;
         let is_first = !node.node_directory.exists();
-        let site = node.install(self.namespaces.get(start.node).cloned(), start.memory.cloned())?;
+        let root = self.launcher.sites().get(start.node).and_then(|site| site.base.root.clone());
+        let namespace = self.namespaces.get(start.node).cloned();
+        let site = node.install(namespace, start.memory.cloned(), root)?;
         let site = self.with_sdk(site, start.node)?;
         self.launcher.sites().insert(start.node.into(), site.clone());
 
@@ -254,9 +258,11 @@ impl Nodes {
         limit: Duration,
     ) -> anyhow::Result<()> {
         ensure!(spec.image.is_none() || !self.namespaces.is_empty(), NEEDS_SWITCH);
-        let scope = with_directories(scope, &std::path::absolute(self.directory.data(directory))?);
+        let own = std::path::absolute(self.directory.data(directory))?;
+        let scope =
+            with_directories(scope, &own, Path::new(scope.text("here").unwrap_or_default()));
         let installation = self.installation(directory, spec, &scope)?;
-        let site = installation.install(None, None)?;
+        let site = installation.install(None, None, None)?;
         let site = self.with_sdk(site, directory)?;
         let command = installation.command(&site).map_err(Error::msg)?;
         let running = self.launcher.start_at(&site, &command, scope.text("here"));
@@ -348,7 +354,8 @@ impl Nodes {
         let running = match (key, &site.base.container) {
             // It runs outside the node's namespace and environment.
             ("initialize", None) => {
-                let base = Program { user: site.base.user, ..Program::default() };
+                let Program { user, root, .. } = site.base.clone();
+                let base = Program { user, root, ..Program::default() };
                 let on_host = Site { base, namespace: None, ..site.clone() };
                 self.launcher.start_at(&on_host, &command, here)
             }
@@ -380,6 +387,22 @@ impl Nodes {
             original.check_upgrade(&self.installation(node, spec, &next_scope)?)?;
         }
         hosts::add_names(&self.directory.file("hosts"), spec, &self.own[node])
+    }
+}
+
+impl SystemFile {
+    /// Lets the users that nodes run as pass through a directory that is ours alone.
+    pub fn admit_users(&self, directory: &Path) -> anyhow::Result<()> {
+        if !rustix::process::geteuid().is_root() {
+            return Ok(());
+        }
+        let specs =
+            self.node_specs().into_iter().map(|(_, node)| node).chain(self.setup_programs());
+        let names = specs.filter(|spec| spec.image.is_none()).filter_map(|spec| spec.user.as_ref());
+        // A user that does not exist is reported when its node is checked.
+        let users = Vec::from_iter(names.flat_map(|name| User::find(name)));
+        User::admit(&users, directory)
+            .with_context(|| format!("cannot open {} to the nodes' `user`", directory.display()))
     }
 }
 
@@ -429,11 +452,15 @@ fn require_utf8(directory: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Adds `node.data` and `node.files`, which are in the directory of the node.
-fn with_directories(scope: &Scope, directory: &Path) -> Scope {
+/// Adds the paths that are in the directory of the node.
+fn with_directories(scope: &Scope, directory: &Path, here: &Path) -> Scope {
     let mut node = scope.value("node").unwrap_or_default();
     node["data"] = json!(data_directory(directory));
     node["files"] = json!(directory.join("files"));
+    node["root"] = json!(PrivateRoot::path(directory, Path::new("/")));
+    node["here"] = json!(
+        PrivateRoot::path(directory, &here.canonicalize().unwrap_or_default()).to_string_lossy()
+    );
     scope.clone().with("node", node)
 }
 

@@ -58,6 +58,11 @@ impl Site {
     ) -> Result<Program, String> {
         let [name, arguments @ ..] = words else { return Err("the command is empty".into()) };
         let path = if self.base.container.is_some() { Path::new(name).into() } else { find(name)? };
-        Ok(Program { path, arguments: arguments.to_vec(), ..self.base.clone() })
+        let mut program = Program { path, arguments: arguments.to_vec(), ..self.base.clone() };
+        if program.root.is_some() {
+            let started = program.start_in(Path::new("."));
+            started.map_err(|error| format!("cannot provide its working directory: {error}"))?;
+        }
+        Ok(program)
     }
 }

@@ -202,13 +202,19 @@ impl InstalledSuite {
         };
 
         // Templates keep state in their working directory, which the next run must not find.
-        program.directory.get_or_insert_with(|| {
-            match (&command.origin, &program.container, node) {
-                (Origin::Host(_), None, Some(_)) => field(&scope, "data").into(),
-                (Origin::List(_), None, _) => directory.into(),
-                _ => self.sdk.shared(),
+        match (&command.origin, &program.container, node) {
+            (Origin::Host(_), None, Some(_)) => {
+                program.directory.get_or_insert_with(|| field(&scope, "data").into());
             }
-        });
+            (Origin::List(_), None, _) => {
+                let started = program.start_in(directory);
+                started
+                    .map_err(|error| format!("cannot provide its working directory: {error}"))?;
+            }
+            _ => {
+                program.directory.get_or_insert_with(|| self.sdk.shared());
+            }
+        }
         let placement = program.placement(site.namespace, site.memory.as_ref());
         Ok((program, placement))
     }

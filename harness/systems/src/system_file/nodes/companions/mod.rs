@@ -178,6 +178,8 @@ impl SystemFile {
         for node in &mut nodes {
             node["data"] = OWN.into();
             node["files"] = OWN.into();
+            node["root"] = OWN.into();
+            node["here"] = ".".into();
         }
         let mut scopes = Vec::new();
         for (own, name) in layout.nodes.iter().enumerate() {

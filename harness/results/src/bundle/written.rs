@@ -1,0 +1,79 @@
+//! Finds the passwords that are written in a file, such as `password: sesame`.
+//!
+//! Code looks the same in `token = body.token`. The receiver of a bundle could not fill that in.
+
+use std::ops::Range;
+use std::path::Path;
+
+use faultline_base::sanitize::secrets::{literals, looks_secret, without_literals};
+use faultline_spec::shipped::BUILT_IN;
+
+/// Returns their places in the text of a file, in order.
+pub(super) fn passwords(file: &str, text: &str) -> Vec<Range<usize>> {
+    let content = text.trim();
+    if is_named_like_a_secret(file, text) && !content.contains(char::is_whitespace) {
+        let start = text.len() - text.trim_start().len();
+        return vec![Range { start, end: start + content.len() }];
+    }
+    let mut found = literals(text);
+    if found.is_empty() {
+        return found;
+    }
+    let rest = without_literals(text);
+    found.retain(|range| {
+        let value = &text[range.clone()];
+        let is_quoted = text[..range.start].ends_with(['"', '\'']);
+        let is_code = if is_script(file) {
+            !is_quoted || value.contains([' ', '%'])
+        } else {
+            is_shown_anyway(value, &rest)
+        };
+        !is_code && !is_public(value) && !value.contains("__SECRET_")
+    });
+    found
+}
+
+/// Whether a file has a name such as `password.txt` or `mongo-keyfile`.
+pub(super) fn is_named_like_a_secret(path: &str, text: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    name.split('.').any(|part| part.ends_with("keyfile") || looks_secret(part, text.trim()))
+}
+
+/// Whether a file is in a language in which only a quoted text is a value.
+fn is_script(file: &str) -> bool {
+    Path::new(file).extension().is_some_and(|it| ["py", "js", "rb"].iter().any(|own| it == *own))
+}
+
+/// Whether a value is a name that the rest of the file has too, or an expression on such a name.
+fn is_shown_anyway(value: &str, rest: &str) -> bool {
+    let name = value.split(['.', '(']).next().unwrap_or(value);
+    rest.split(|it: char| !it.is_alphanumeric() && it != '_').any(|word| word == name)
+}
+
+/// Whether everybody has a value, because it is written in a built-in system.
+fn is_public(value: &str) -> bool {
+    let mut texts = BUILT_IN.iter().map(|system| system.text).filter(|text| text.contains(value));
+    texts.any(|text| literals(text).into_iter().any(|range| text[range] == *value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_are_told_from_code() {
+        for (file, text, expected) in [
+            ("a.yaml", "environment: { password: X7, user: db, DB_PASSWORD: db }", &["X7"][..]),
+            ("a.yaml", "when: body.ok\nkeep: { token: body.token }", &[]),
+            ("a.conf", "requirepass my.X7\nmasterauth \"a \\\"b\"", &["my.X7", "a \\\"b"]),
+            ("a.sh", "PASSWORD=X7; TOKEN=$OTHER", &["X7"]),
+            ("a.py", "PASSWORD = 'X7'\ntoken = int(x)\nurl = '?token=' + t + '&'", &["X7"]),
+            ("a/password.txt", "X7\n", &["X7"]),
+            ("a/token.py", "import os\n", &[]),
+        ] {
+            let found = Vec::from_iter(passwords(file, text).into_iter().map(|range| &text[range]));
+            assert_eq!(found, expected, "{text}");
+        }
+        assert!(BUILT_IN.iter().all(|system| passwords("system.yaml", system.text).is_empty()));
+    }
+}

@@ -1,5 +1,7 @@
 # Runs Faultline, and fails unless it gives the expected result.
 
+repeat_unknown=$PWD/harness/tests/support/repeat-unknown
+
 # expect CODE COMMAND...
 expect() {
   local code=0
@@ -11,5 +13,5 @@ expect() {
 # For `faultline run`, which gets the directory as `--out`.
 expect_run() {
   mkdir -p "$2"
-  expect "$1" harness/tests/support/repeat-unknown "${@:3}" --out "$2"
+  expect "$1" "$repeat_unknown" "${@:3}" --out "$2"
 }

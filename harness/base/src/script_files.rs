@@ -53,7 +53,8 @@ fn imports(file: &Path, script: &Path) -> Vec<PathBuf> {
             names.extend([format!("{module}.{extension}"), format!("{module}/__init__.py")]);
             // `from lib import log`
             names.extend(words.iter().map(|name| format!("{module}/{name}.{extension}")));
-            if word.ends_with(&format!(".{extension}")) {
+            // `require('./config.json')`
+            if word.contains('.') {
                 names.insert(word.to_string());
             }
         }

@@ -76,6 +76,12 @@ pub(super) fn explain_shared_network(workload: &Workload, is_start_failure: bool
         "faultline: the nodes shared the network of this machine. If their ports collide, make \
          each listen only on `node.address`, or give each its own network: {remedy}"
     );
+    if is_start_failure && !AssumedMissing::default().has_switch() {
+        err!(
+            "faultline: without namespaces, a node gets only the files that its arguments name. If \
+             it misses one, name its files with `{{{{ here }}}}` (docs/system-nodes.md#the-projects-files)"
+        );
+    }
     if system.links != Some(LinkKind::Proxy) || !is_start_failure {
         return;
     }

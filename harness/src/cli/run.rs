@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher, Hasher};
 use std::io::ErrorKind;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::Sender;
 use std::time::{Instant, SystemTime};
@@ -21,7 +22,6 @@ use faultline_os::resources::{self, Shortage};
 use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_run::cluster::{SetupFailure, StartError};
-
 use faultline_run::{Finished, Held, Options};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::{FileKind, Setting};
@@ -415,8 +415,12 @@ impl RunOptions {
     /// Refuses to replace the report of another program, unless the user has named it.
     fn check_junit(&self) -> Result<(), ExitCode> {
         let file = self.out.join(JUNIT);
-        let has_content = file.metadata().is_ok_and(|it| it.is_file() && it.len() > 0);
-        if self.junit.is_some() || !has_content || report::is_junit(&file) {
+        if self.junit.is_some() || !file.metadata().is_ok_and(|it| it.is_file() && it.len() > 0) {
+            return Ok(());
+        }
+        if report::is_junit(&file) {
+            // The new report would inherit its mode, with which other users may be able to read it.
+            let _ = std::fs::set_permissions(file, PermissionsExt::from_mode(0o600));
             return Ok(());
         }
         let file = file.display();

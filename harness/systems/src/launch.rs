@@ -72,18 +72,21 @@ pub struct Program {
 
 impl Program {
     /// Lets it start in a directory of the host, unless it has one. A program of a node gets the
-    /// node's private view of that directory.
-    pub fn start_in(&mut self, directory: &Path) -> io::Result<()> {
-        if let Some(root) = &self.root {
-            root.provide(&self.arguments)?;
-        }
-        self.directory = match (self.directory.take(), &self.root) {
-            (Some(own), _) => Some(own),
-            (None, Some(root)) => Some(root.working_directory(directory, &self.arguments)?),
-            (None, None) => Some(directory.into()),
+    /// node's own view of that, and of a relative one.
+    pub fn start_in(&mut self, default: &Path) -> io::Result<()> {
+        let Some(root) = &self.root else {
+            self.directory.get_or_insert_with(|| default.into());
+            return Ok(());
         };
+        root.provide(&self.arguments)?;
+        if self.directory.as_ref().is_none_or(|own| own.is_relative()) {
+            let directory = self.directory.as_deref().unwrap_or(default);
+            self.directory =
+                Some(root.working_directory(directory, &self.path, &self.arguments)?);
+        }
         Ok(())
     }
+
     /// Returns the command that starts it bound to the life of the harness.
     pub fn command(&self) -> Command {
         let (user, path, arguments) = self.invocation();

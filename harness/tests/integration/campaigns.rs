@@ -116,15 +116,15 @@ fn workload_that_does_not_start_is_given_up() {
 }
 
 #[test]
-fn campaign_without_its_log_removes_old_runs_and_nothing_else() {
+fn campaign_removes_no_directory_unless_it_has_its_log() {
     let place = Place::new();
     place.file("w.yaml", WORKLOAD);
     let earlier = place.path().join("campaign/trials/earlier");
     std::fs::create_dir_all(&earlier).unwrap();
     let arguments = ["campaign", "w.yaml", "--seeds", "1..1", "--simulate"];
     std::fs::write(earlier.join("notes.txt"), "").unwrap();
-    check(&place, &arguments, 2, &["trials is not empty"]);
-    std::fs::rename(earlier.join("notes.txt"), earlier.join("messages.txt")).unwrap();
+    check(&place, &arguments, 2, &["trials belongs to no campaign"]);
+    place.file("campaign/trials.jsonl", "");
     check(&place, &arguments, 0, &[]);
     assert!(!earlier.exists());
 }

@@ -47,6 +47,17 @@ fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
 }
 
 #[test]
+fn single_client_takes_turns_at_all_nodes() {
+    let place = Place::new();
+    let commands = "{ drivers: [[sh, -ec, 'touch {{ node.name }}']]}";
+    place.file("system.yaml", &SYSTEM.replace("{ template: t, on: n1 }", commands));
+    let workload = workload("").replace("nodes: 1", "nodes: 3").replace("count: 2", "count: 1");
+    place.file("w.yaml", &workload);
+    place.output_or_unknown(&["run", "w.yaml"]); // Such a driver also succeeds without a cluster.
+    assert!(["n1", "n2", "n3"].iter().all(|node| place.path().join(node).exists()));
+}
+
+#[test]
 fn commands_share_the_faults_of_their_node_and_are_not_blamed_for_them() {
     let place = template(&[
         ("parallel_driver_a", "if mkdir once; then sleep 999; fi; echo a >>file"),

@@ -2,7 +2,7 @@
 
 use std::process::{Output, Stdio};
 
-use test_support::{Place, check, expect, has_namespaces, installed, is_root, text};
+use test_support::{Place, expect, has_namespaces, installed, is_root, text};
 
 /// The kernel shows this id for all users that a user namespace lacks.
 const OWNER: u32 = 65_534;
@@ -103,13 +103,29 @@ fn stranger_reads_no_result_and_no_page() {
 fn node_of_another_user_works_in_a_run_that_strangers_cannot_enter() {
     let Some(place) = place() else { return };
     let script =
-        "cat get.py {{ node.files }}/a /etc/hosts && touch new {{ node.data }}/new && echo up";
+        "cat $PWD/get.py {{ node.files }}/a /etc/hosts && touch new {{ node.data }}/new && echo up";
     let system = format!(
         "node: {{ user: nobody, program: sh, arguments: [-c, '{script}; sleep 99'], files: {{ a: b }} }}\n\
          ready: {{ log: '^up' }}\nleader: none"
     );
     place.file("system.yaml", &system);
-    check(&place, &["with", "system.yaml", "--nodes=1", "--", "true"], 0, &[]);
-    assert!(!place.path().join("new").exists());
+    // It works in a directory of its own that is closed to others, as under `sudo`.
+    shell(
+        &place,
+        0,
+        "mkdir -p home/project; mv get.py home/project; chown nobody home; chmod 700 home",
+    );
+    let with = [
+        "with",
+        "../../system.yaml",
+        "--nodes=1",
+        "--out",
+        &format!("{}/runs", place.path().display()),
+        "--",
+        "true",
+    ];
+    let output = place.faultline(&with).current_dir(place.path().join("home/project")).output();
+    expect(&place, &output.unwrap(), 0, &[]);
+    assert!(!place.path().join("home/project/new").exists());
     assert_eq!(readable(&place, "runs"), "");
 }

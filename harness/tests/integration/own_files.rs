@@ -88,6 +88,37 @@ fn nodes_do_not_see_what_others_write_there() {
 }
 
 #[test]
+fn start_script_and_relative_working_directory_are_copies_too() {
+    let Some(place) = project() else { return };
+    place.script("project/start", "#!/bin/sh -e\necho >store.json; cd ${0%/*}; echo >store.json; find . >&2; echo up; sleep 99");
+    let node = "node: { program: project/start, working_directory: project }";
+    place.file("system.yaml", &format!("{node}\nready: {{ log: '^up' }}\nleader: none"));
+    // The node also sees a file that it has looked for in vain.
+    let test = "! faultline exec n1 -- cat late && echo found it >project/late && faultline exec n1 -- cat late";
+    let with = ["with", "system.yaml", "--nodes=1", "--out=project/runs", "--", "sh", "-c", test];
+    check(&place, &with, 0, &["found it"]);
+    assert_eq!(place.read("project/store.json"), MINE);
+}
+
+#[test]
+fn node_can_change_the_files_of_a_group_of_its_user() {
+    let Some(place) = project().filter(|_| is_root()) else { return };
+    let node = "node: { program: sh, arguments: [-ec, 'echo >>project/store.json; mktemp -p project; echo up; sleep 99'] }";
+    place.file("system.yaml", &format!("{node}\nready: {{ log: '^up' }}\nleader: none"));
+    let mut with = place.shell_as(54_321, "faultline with system.yaml --nodes 1 -- true");
+    assert!(
+        Command::new("chgrp")
+            .args(["-R", "100"])
+            .arg(place.path().join("project"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    expect(&place, &with.output().unwrap(), 0, &[]);
+    assert_eq!(place.read("project/store.json"), MINE);
+}
+
+#[test]
 fn new_shares_no_file_that_the_server_writes() {
     let Some(place) = project() else { return };
     let elsewhere = Place::new();

@@ -7,7 +7,8 @@ use crate::systems::toy;
 /// Notes in the file `log` what happens, and leaves files whose kind a copy must keep.
 const KEYS: &str = r#"  initialize:
     - [sh, -c, 'cd {{ node.data }}; touch a; chmod 400 a; ln a b; ln -s gone c']
-    - [sh, -c, 'echo initialize {{ node.name }} >>log']
+    - [sh, -c, 'echo initialize {{ node.name }} >>{{ here }}/log']
+  working_directory: "{{ here }}"
   environment: { PREPARED: "{{ node.prepared }}", DATA: "{{ node.data }}" }
 prepare: true
 setup: [command: [sh, -c, 'echo setup {{ with.server }} >>log']]
@@ -80,7 +81,10 @@ fn what_a_copy_would_break_is_an_error_of_the_file() {
     let Some(place) = prepared_toy() else { return };
     let system = place.read("system.yaml");
     for (new, words) in [
-        ("  initial_files: { a: '{{ node.data }}' }\nprepare: true", "cannot use `node.data`"),
+        (
+            "  initial_files: { a: '{{ node.data }}' }\nprepare: true",
+            "cannot use paths such as `node.data`",
+        ),
         ("prepare: with.sever", "did you mean `server`?"),
         ("prepare: with.server", "must be true or false"),
     ] {

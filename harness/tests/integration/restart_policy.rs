@@ -9,10 +9,12 @@ fn run(policy: &str, [start, end]: [&str; 2], code: i32, expected: &[&str]) -> P
     let script = format!("{start}; echo up; until rm stop 2>&-; do sleep 0.05; done; {end}");
     let node = serde_json::json!({
         "program": "sh", "arguments": ["-c", script, "{{ node.incarnation }}"], "restart": policy,
+        "working_directory": "{{ here }}",
     });
     // Only a node that never restarts uses this time up.
     let within = if code == 3 { "2s" } else { "60s" };
-    place.file("system.yaml", &format!("node: {node}\nready: {{ log: up, within: {within} }}\n"));
+    let rest = format!("ready: {{ log: up, within: {within} }}\nlogs: {{ allow: [on purpose] }}");
+    place.file("system.yaml", &format!("node: {node}\n{rest}\n"));
     let test = r#"exits() { grep -cE 'node-(exited|died)' runs/latest/history.jsonl; }
         faultline heal; before=$(exits); touch stop
         while [ $(exits) = $before ]; do sleep 0.05; done
@@ -47,6 +49,12 @@ fn node_that_exits_is_restarted_even_before_it_was_ready() {
 fn only_always_restarts_after_a_success() {
     run("always", [":", "exit 0"], 0, &[RUNNING]);
     run("on-failure", [":", "exit 0"], 1, &["n1 terminated unexpectedly", r#""state":"down""#]);
+}
+
+#[test]
+fn exit_after_an_allowed_assertion_is_no_crash() {
+    run("always", [":", "echo 'AssertionError: on purpose' >&2; exit 1"], 0, &[RUNNING]);
+    run("always", [":", "echo 'AssertionError: by mistake' >&2; exit 1"], 1, &["assertion"]);
 }
 
 #[test]

@@ -11,13 +11,14 @@ mod named;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::lchown;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard};
 
 use faultline_base::script_files::with_imports;
+use walkdir::{DirEntry, WalkDir};
 
 use self::view::View;
 use crate::processes::User;
@@ -41,6 +42,10 @@ struct Contents {
     directories: BTreeMap<PathBuf, bool>,
     /// A file is copied only once, because the node may change or remove it.
     copies: BTreeSet<PathBuf>,
+    /// What has been provided already. A client may start its program for each request.
+    working_directories: BTreeSet<PathBuf>,
+    programs: BTreeSet<(PathBuf, PathBuf)>,
+    named: BTreeSet<PathBuf>,
 }
 
 impl PrivateRoot {
@@ -57,54 +62,107 @@ impl PrivateRoot {
         path
     }
 
-    /// Provides a directory of the host for a command with these words, and returns its path.
-    pub fn working_directory(&self, directory: &Path, words: &[String]) -> io::Result<PathBuf> {
+    /// Provides a directory of the host for a program and its arguments, and returns its path.
+    pub fn working_directory(
+        &self,
+        directory: &Path,
+        program: &Path,
+        arguments: &[String],
+    ) -> io::Result<PathBuf> {
         let directory = directory.canonicalize()?;
-        let contents = &mut *self.contents.lock().expect("no thread panics while it holds them");
-        if !self.add_directory(contents, &directory)? {
-            for path in named::relative_to(&directory, words) {
-                self.add(contents, &path)?;
-            }
+        let contents = &mut *self.lock();
+        self.add_directory(contents, &directory)?;
+        let path = self.inside(&directory);
+        if contents.working_directories.insert(directory.clone()) {
+            let (path, user) = (path.clone(), self.user);
+            self.spawner.call(move || give(&path, user))?;
         }
-        Ok(self.inside(&directory))
+
+        let mut paths = named::relative_to(&directory, arguments);
+        if contents.programs.insert((directory.clone(), program.into())) {
+            paths.extend(named::by_program(&directory, program));
+        }
+        paths.iter().try_for_each(|path| self.add(contents, path))?;
+        Ok(path)
+    }
+
+    /// Returns the path of a program of the project, which may keep its data beside itself. Without
+    /// a view that is the original, because a copy would lack its libraries.
+    pub fn program(&self, program: &Path) -> io::Result<PathBuf> {
+        let directory = program.parent().unwrap_or(program).canonicalize()?;
+        if !self.add_directory(&mut self.lock(), &directory)? {
+            return Ok(program.into());
+        }
+        Ok(self.inside(&directory).join(program.file_name().unwrap_or_default()))
     }
 
     /// Provides the files and directories in this root that some texts name.
     pub fn provide(&self, texts: &[String]) -> io::Result<()> {
-        let contents = &mut *self.contents.lock().expect("no thread panics while it holds them");
+        let contents = &mut *self.lock();
         let paths = named::below(&self.inside(Path::new("/")), texts);
         paths.iter().try_for_each(|path| self.add(contents, path))
     }
 
-    fn add(&self, contents: &mut Contents, path: &Path) -> io::Result<()> {
-        let directory = if path.is_dir() { path } else { path.parent().unwrap_or(path) };
-        let is_shown = self.add_directory(contents, directory)?;
-        if is_shown || !path.is_file() || contents.copies.contains(path) {
-            return Ok(());
-        }
-        with_imports(path).iter().try_for_each(|file| self.add_copy(contents, file, false))
+    /// Lets the views show the files that the user has added or replaced meanwhile.
+    pub fn refresh(&self) {
+        let views = self.lock().views.clone();
+        self.spawner.call(move || views.iter().for_each(View::refresh));
     }
 
-    /// Returns whether the directory has the files of the host. If not, it begins empty.
+    fn add(&self, contents: &mut Contents, path: &Path) -> io::Result<()> {
+        if !contents.named.insert(path.into()) {
+            return Ok(());
+        }
+        // A link within a view may lead out of it, so nothing is done through one.
+        let is_real = |directory: &&Path| {
+            directory.is_dir() && directory.canonicalize().is_ok_and(|it| it == *directory)
+        };
+        let Some(directory) = path.ancestors().find(is_real) else { return Ok(()) };
+        if !self.add_directory(contents, directory)? {
+            return self.files_at(path).iter().try_for_each(|file| self.add_copy(contents, file));
+        }
+        let Some(real) = path.canonicalize().ok().filter(|real| view::is_foreign(real)) else {
+            return Ok(());
+        };
+        let mut files = self.files_at(&real).into_iter().filter(|file| view::is_foreign(file));
+        files.try_for_each(|file| self.replace_by_copy(contents, &file))
+    }
+
+    /// Lists a file with its imports, or all of a directory, unless that is the whole project.
+    fn files_at(&self, path: &Path) -> Vec<PathBuf> {
+        if path.is_file() {
+            return with_imports(path).into_iter().collect();
+        }
+        let current = std::env::current_dir().unwrap_or_default();
+        if current.starts_with(path) || self.node_directory.starts_with(path) {
+            return Vec::new();
+        }
+        let entries = WalkDir::new(path).into_iter().flatten().map(DirEntry::into_path);
+        entries.filter(|entry| entry.is_file() || entry.is_dir()).collect()
+    }
+
+    /// Returns whether a real directory has the files of the host. If not, it begins empty.
     fn add_directory(&self, contents: &mut Contents, directory: &Path) -> io::Result<bool> {
         if let Some(is_shown) = contents.directories.get(directory) {
             return Ok(*is_shown);
         }
         let is_shown = contents.views.iter().any(|view| view.shows(directory))
             || self.mount(contents, directory);
-        let (path, user) = (self.inside(directory), self.user);
-        self.spawner.call(move || fs::create_dir_all(&path).and_then(|()| give(&path, user)))?;
         contents.directories.insert(directory.into(), is_shown);
+        if !is_shown {
+            let path = self.inside(directory);
+            return self.spawner.call(move || fs::create_dir_all(path)).map(|()| false);
+        }
 
         // An overlay ends at other mounts, such as the volumes of a container.
-        for inner in if is_shown { view::mounts_below(directory) } else { Vec::new() } {
+        for inner in view::mounts_below(directory) {
             if inner.is_dir() {
                 self.add_directory(contents, &inner)?;
-            } else if inner.is_file() {
-                self.add_copy(contents, &inner, true)?;
+            } else {
+                self.replace_by_copy(contents, &inner)?;
             }
         }
-        Ok(is_shown)
+        Ok(true)
     }
 
     /// Mounts the largest possible view that shows a directory, so that `..` works in it.
@@ -123,30 +181,53 @@ impl PrivateRoot {
         false
     }
 
-    /// Unless it `replaces` it, a file stays that a prepared cluster has brought.
-    fn add_copy(&self, contents: &mut Contents, file: &Path, replaces: bool) -> io::Result<()> {
+    /// Replaces a file of a view. It must be no link, and lie behind none.
+    fn replace_by_copy(&self, contents: &mut Contents, file: &Path) -> io::Result<()> {
+        let is_plain = file.is_file() && file.canonicalize().is_ok_and(|real| real == file);
+        let is_shown = contents.views.iter().any(|view| view.shows(file.parent().unwrap_or(file)));
+        if !is_plain || !is_shown || contents.copies.contains(file) || File::open(file).is_err() {
+            return Ok(());
+        }
+        let shown = self.inside(file);
+        match self.spawner.call(move || fs::remove_file(shown)) {
+            Ok(()) => self.add_copy(contents, file),
+            Err(_) => Ok(()), // The node can still read it.
+        }
+    }
+
+    /// Copies a file, or creates a directory. What a prepared cluster has brought stays.
+    fn add_copy(&self, contents: &mut Contents, file: &Path) -> io::Result<()> {
+        // The node could not read it either.
+        let Ok(original) = File::open(file) else { return Ok(()) };
         if !contents.copies.insert(file.into()) {
             return Ok(());
         }
-        let (original, copy, user) = (fs::File::open(file), self.inside(file), self.user);
-        // The node could not read it either.
-        let Ok(mut original) = original else { return Ok(()) };
-        self.spawner.call(move || {
-            if replaces {
-                let _ = fs::remove_file(&copy);
-            }
-            fs::create_dir_all(copy.parent().unwrap_or(&copy))?;
-            // It follows no link that a node with another user has put there.
-            let Ok(mut created) = fs::File::create_new(&copy) else { return Ok(()) };
-            io::copy(&mut original, &mut created)?;
-            created.set_permissions(original.metadata()?.permissions())?;
-            give(&copy, user)
-        })
+        let (copy, user) = (self.inside(file), self.user);
+        self.spawner.call(move || create_copy(original, &copy, user))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Contents> {
+        self.contents.lock().expect("no thread panics while it holds them")
     }
 
     fn inside(&self, on_host: &Path) -> PathBuf {
         Self::path(&self.node_directory, on_host)
     }
+}
+
+fn create_copy(mut original: File, copy: &Path, user: Option<User>) -> io::Result<()> {
+    let found = original.metadata()?;
+    if found.is_dir() {
+        fs::create_dir_all(copy)?;
+        fs::set_permissions(copy, Permissions::from_mode(found.mode() | 0o700))?;
+    } else {
+        fs::create_dir_all(copy.parent().unwrap_or(copy))?;
+        // It follows no link that a node with another user has put there.
+        let Ok(mut created) = File::create_new(copy) else { return Ok(()) };
+        io::copy(&mut original, &mut created)?;
+        created.set_permissions(found.permissions())?;
+    }
+    give(copy, user)
 }
 
 fn give(path: &Path, user: Option<User>) -> io::Result<()> {

@@ -3,16 +3,44 @@
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
+use faultline_base::bounded_file::read_text;
+
 /// Stands for the root while a text is split, because its path may contain any separator.
 const ROOT: &str = "\0";
+const SCRIPT_MIB_MAX: u64 = 1;
+/// A path may contain blanks, or stand in a list or a script. So a word is split in three ways.
+const SEPARATORS: [&[char]; 3] = [&['\n'], &LIST, &SCRIPT];
+const LIST: [char; 6] = ['\n', '=', ':', ',', '\'', '"'];
+const SCRIPT: [char; 10] = ['\n', '=', ':', ',', '\'', '"', ' ', ';', '<', '>'];
 
-/// Returns what exists of the relative paths in some words.
+/// Returns what exists of the relative paths in some words. A word of a script such as `make build`
+/// names a directory only by chance, so it counts only if it names a file.
 pub(super) fn relative_to(directory: &Path, words: &[String]) -> BTreeSet<PathBuf> {
-    let names = words.iter().flat_map(|word| pieces(word)).filter(|it| !it.starts_with('/'));
-    names.map(|name| normalized(&directory.join(name))).filter(|path| path.exists()).collect()
+    let mut paths = BTreeSet::new();
+    for word in words {
+        paths.extend(found(directory, word, &LIST).filter(|path| path.is_dir()));
+        for separators in SEPARATORS {
+            paths.extend(found(directory, word, separators).filter(|path| path.is_file()));
+        }
+    }
+    paths
 }
 
-/// Returns the paths on the host that some texts name below a root, if their directories exist.
+/// Returns a program with a relative path, and the files that it names if it is a script.
+pub(super) fn by_program(directory: &Path, program: &Path) -> BTreeSet<PathBuf> {
+    let text = read_text(&directory.join(program), SCRIPT_MIB_MAX).unwrap_or_default();
+    let script = if text.starts_with("#!") { text } else { String::new() };
+    let mut paths = relative_to(directory, &[program.to_string_lossy().into(), script]);
+    paths.retain(|path| path.is_file());
+    paths
+}
+
+fn found(directory: &Path, word: &str, separators: &[char]) -> impl Iterator<Item = PathBuf> {
+    let names = word.split(separators).filter(|name| !name.starts_with('/'));
+    names.map(|name| normalized(&directory.join(name)))
+}
+
+/// Returns the paths on the host that some texts name below a root.
 pub(super) fn below(root: &Path, texts: &[String]) -> BTreeSet<PathBuf> {
     let root = root.to_string_lossy();
     let mut paths = BTreeSet::new();
@@ -21,19 +49,9 @@ pub(super) fn below(root: &Path, texts: &[String]) -> BTreeSet<PathBuf> {
         let names = text.split(ROOT).skip(1).flat_map(first_pieces);
         paths.extend(names.map(|name| normalized(&Path::new("/").join(name))));
     }
-    paths.retain(|path| path.exists() || path.parent().is_some_and(|it| it.is_dir() && it != "/"));
+    // What lies directly in `/`, and does not exist, is only a part of a path.
+    paths.retain(|path| path.ancestors().any(|it| it.exists() && it != "/"));
     paths
-}
-
-/// A path may contain blanks, or stand in a list or a script. So a word is split in three ways.
-const SEPARATORS: [&[char]; 3] = [
-    &['\n'],
-    &['\n', '=', ':', ',', '\'', '"'],
-    &['\n', '=', ':', ',', '\'', '"', ' ', ';', '<', '>'],
-];
-
-fn pieces(word: &str) -> impl Iterator<Item = &str> {
-    SEPARATORS.into_iter().flat_map(|separators| word.split(separators))
 }
 
 fn first_pieces(text: &str) -> impl Iterator<Item = &str> {

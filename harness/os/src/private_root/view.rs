@@ -1,21 +1,24 @@
 //! A copy-on-write view of a directory of the host.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, Metadata, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 use faultline_base::proc;
 use procfs::MountEntry;
-use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+use rustix::fs::{Access, AtFlags, CWD, StatxFlags, XattrFlags, access, setxattr, statx};
+use rustix::mount::{MountFlags, mount_remount};
 
 use super::PrivateRoot;
 use crate::overlay::Overlay;
-use crate::processes::{attach, clone_mounts, sha256};
+use crate::processes::{User, attach, clone_mounts, sha256};
 
 /// What `/proc/mounts` calls a view.
 const NAME: &str = "faultline-view";
+/// So many directories of other groups are made writable. Each costs time at the start of a node.
+const FOREIGN_DIRECTORIES_MAX: usize = 1_000;
 
 #[derive(Clone, Debug)]
 pub(super) struct View {
@@ -77,19 +80,69 @@ impl View {
         covered.iter().try_for_each(|(mounts, place)| attach(mounts, place))
     }
 
-    /// The upper layer gets the way to the directory now. In a user namespace, the kernel could not
-    /// copy a part of it that belongs to another user.
+    /// Makes the kernel forget which names it has looked up.
+    pub(super) fn refresh(&self) {
+        let _ = mount_remount(&self.mount_point, MountFlags::NODEV | MountFlags::NOSUID, "");
+    }
+
+    /// The upper layer gets the way to the directory now, and the foreign directories in it.
     fn create_directories(&self, directory: &Path, work: &Path) -> io::Result<()> {
-        let way = directory.strip_prefix(&self.top).map_err(io::Error::other)?;
-        for path in [&self.changes.join(way), work, &self.mount_point] {
+        for path in [work, &self.mount_point] {
             fs::create_dir_all(path)?;
         }
-        for part in way.ancestors() {
-            let mode = self.top.join(part).metadata()?.mode() | 0o700;
-            fs::set_permissions(self.changes.join(part), Permissions::from_mode(mode))?;
+        let mut way =
+            Vec::from_iter(directory.ancestors().take_while(|it| it.starts_with(&self.top)));
+        way.reverse();
+        way.into_iter().try_for_each(|part| self.create_upper(part))?;
+        foreign_directories(directory).iter().try_for_each(|inner| self.create_upper(inner))?;
+
+        // The kernel refuses to show the layers in their own view, which would stop `find`.
+        let layers = self.changes.parent().unwrap_or(&self.changes).canonicalize()?;
+        if let Ok(way) = layers.strip_prefix(&self.top) {
+            let mut missing = Vec::from_iter(layers.ancestors().take(way.components().count()));
+            missing.reverse();
+            missing.into_iter().try_for_each(|part| self.create_upper(part))?;
+            let _ =
+                setxattr(self.changes.join(way), "user.overlay.opaque", b"y", XattrFlags::empty());
         }
         Ok(())
     }
+
+    /// Creates a directory of the host in the upper layer, where its parent is already.
+    fn create_upper(&self, directory: &Path) -> io::Result<()> {
+        let upper = self.changes.join(directory.strip_prefix(&self.top).map_err(io::Error::other)?);
+        // A prepared cluster may have brought it, or the mark of its removal.
+        if upper.symlink_metadata().is_ok() || fs::create_dir_all(&upper).is_err() {
+            return Ok(());
+        }
+        let found = directory.metadata()?;
+        let _ = chown(&upper, Some(found.uid()), Some(found.gid())); // Only root can.
+        fs::set_permissions(upper, Permissions::from_mode(found.mode() & 0o777 | 0o700))
+    }
+}
+
+/// Whether we may change a file, but the kernel cannot copy it to the upper layer: our user
+/// namespace lacks its owner or its group, as in a directory that a team shares.
+pub(super) fn is_foreign(path: &Path) -> bool {
+    let own = User::current();
+    let has_other_ids = |found: Metadata| found.uid() != own.id || found.gid() != own.group;
+    own.id != 0
+        && path.metadata().is_ok_and(has_other_ids)
+        && access(path, Access::WRITE_OK).is_ok()
+}
+
+/// Lists the foreign directories below one, the nearest first.
+fn foreign_directories(directory: &Path) -> Vec<PathBuf> {
+    let mut found = vec![directory.to_path_buf()];
+    let mut next = 0;
+    while let Some(parent) = found.get(next).filter(|_| found.len() <= FOREIGN_DIRECTORIES_MAX) {
+        let entries = parent.read_dir().into_iter().flatten().flatten();
+        let inner = entries.filter(|entry| entry.file_type().is_ok_and(|it| it.is_dir()));
+        found.extend(inner.map(|entry| entry.path()).filter(|path| is_foreign(path)));
+        next += 1;
+    }
+    found.truncate(FOREIGN_DIRECTORIES_MAX + 1);
+    found.split_off(1)
 }
 
 /// Lists the mount points below a directory, but not the views of a run around this one.

@@ -19,6 +19,8 @@ pub struct TcpSocket {
     pub local: SocketAddr,
     pub remote: SocketAddr,
     pub is_listening: bool,
+    /// The id of the user who has opened it.
+    pub user: u32,
     inode: u64,
 }
 
@@ -98,6 +100,7 @@ impl From<TcpNetEntry> for TcpSocket {
             local: canonical(entry.local_address),
             remote: canonical(entry.remote_address),
             is_listening: entry.state == TcpState::Listen,
+            user: entry.uid,
             inode: entry.inode,
         }
     }

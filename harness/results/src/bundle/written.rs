@@ -7,6 +7,7 @@ use std::path::Path;
 
 use faultline_base::sanitize::secrets::{literals, looks_secret, without_literals};
 use faultline_spec::shipped::BUILT_IN;
+use faultline_spec::template::Expression;
 
 /// Returns their places in the text of a file, in order.
 pub(super) fn passwords(file: &str, text: &str) -> Vec<Range<usize>> {
@@ -26,7 +27,7 @@ pub(super) fn passwords(file: &str, text: &str) -> Vec<Range<usize>> {
         let is_code = if is_script(file) {
             !is_quoted || value.contains([' ', '%'])
         } else {
-            is_shown_anyway(value, &rest)
+            is_shown_anyway(value, &rest) || !is_quoted && is_expression(value)
         };
         !is_code && !is_public(value) && !value.contains("__SECRET_")
     });
@@ -44,10 +45,18 @@ fn is_script(file: &str) -> bool {
     Path::new(file).extension().is_some_and(|it| ["py", "js", "rb"].iter().any(|own| it == *own))
 }
 
-/// Whether a value is a name that the rest of the file has too, or an expression on such a name.
+/// Whether the rest of the file has all words of a value too, as for `postgres` or `self.token`.
 fn is_shown_anyway(value: &str, rest: &str) -> bool {
-    let name = value.split(['.', '(']).next().unwrap_or(value);
-    rest.split(|it: char| !it.is_alphanumeric() && it != '_').any(|word| word == name)
+    words(value).all(|word| words(rest).any(|other| other == word))
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|it: char| !it.is_alphanumeric() && it != '_').filter(|word| !word.is_empty())
+}
+
+/// Whether a value is a rule of a system file, such as `body.auth.client_token`.
+fn is_expression(value: &str) -> bool {
+    value.starts_with(char::is_alphabetic) && Expression::parse(value).is_ok()
 }
 
 /// Whether everybody has a value, because it is written in a built-in system.
@@ -64,7 +73,8 @@ mod tests {
     fn passwords_are_told_from_code() {
         for (file, text, expected) in [
             ("a.yaml", "environment: { password: X7, user: db, DB_PASSWORD: db }", &["X7"][..]),
-            ("a.yaml", "when: body.ok\nkeep: { token: body.token }", &[]),
+            ("a.yaml", "keep: { token: body.auth.id }", &[]),
+            ("a.yaml", "program: redis\npassword: redis.X7", &["redis.X7"]),
             ("a.conf", "requirepass my.X7\nmasterauth \"a \\\"b\"", &["my.X7", "a \\\"b"]),
             ("a.sh", "PASSWORD=X7; TOKEN=$OTHER", &["X7"]),
             ("a.py", "PASSWORD = 'X7'\ntoken = int(x)\nurl = '?token=' + t + '&'", &["X7"]),

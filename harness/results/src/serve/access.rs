@@ -57,7 +57,7 @@ impl Access {
                 Some((StatusCode::UNAUTHORIZED, ask, reason).into_response())
             }
             None if peer != Peer::OwnUser => {
-                let reason = "only the user who started `faultline serve` may connect; to admit others, set FAULTLINE_TOKEN to a password";
+                let reason = "this connection is not known to be of the user who started `faultline serve`; to admit others, set FAULTLINE_TOKEN to a password";
                 Some((StatusCode::FORBIDDEN, reason).into_response())
             }
             // The domain of another site may lead to this machine (DNS rebinding). Its scripts

@@ -67,6 +67,7 @@ impl Handler {
             let path = path.clone();
             self.spawner.call(move || path.is_dir())
         };
+        program.root.iter().for_each(|root| root.refresh());
         if let Some(directory) = directory.filter(is_visible) {
             program.start_in(&directory).context("cannot provide the working directory")?;
         }

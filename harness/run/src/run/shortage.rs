@@ -48,10 +48,11 @@ pub(super) fn watch(
     })
 }
 
-/// Adds a resource that was low to the error of a node that did not start.
+/// Adds a resource that was low to the error of a node that did not start, or of a system call.
 pub(super) fn explain(error: anyhow::Error, resources: &ResourceWatch) -> anyhow::Error {
+    let may_be_caused = error.chain().any(|it| it.is::<StartError>() || it.is::<std::io::Error>());
     match resources.possible_shortage() {
-        Some(shortage) if error.chain().any(|it| it.is::<StartError>()) => error.context(shortage),
+        Some(shortage) if may_be_caused => error.context(shortage),
         _ => error,
     }
 }

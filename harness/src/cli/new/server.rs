@@ -8,7 +8,7 @@ use faultline_base::sanitize;
 use faultline_spec::template::Template;
 use faultline_spec::workload::ObjectKind;
 use faultline_spec::yaml::suggest;
-use faultline_systems::load::{self, ADAPTER_FILE, NodePath, Password, Protocol, ServerDraft};
+use faultline_systems::load::{self, ADAPTER_FILE, Password, Protocol, ServerDraft};
 use faultline_systems::system_file::file::{SystemFile, lists_peers};
 
 use super::super::command::quoted;
@@ -71,8 +71,8 @@ pub(super) fn from_command(arguments: &NewArguments, protocol: Protocol) -> Exit
     if arguments.nodes.is_none() && !has_peers {
         err!("the command lists no peers, so the gate tests one node; --nodes 3 tests a cluster");
     }
-    for argument in &command[1..] {
-        explain_argument(argument, draft.path_in(argument));
+    for (typed, written) in command[1..].iter().zip(draft.arguments()) {
+        explain_argument(typed, &written);
     }
     for Password { variable, is_set, .. } in &passwords {
         let step = if *is_set { "" } else { "; export it with that value" };
@@ -151,24 +151,26 @@ fn check_template(word: &str) -> Result<(), ExitCode> {
 }
 
 /// Warns if an argument means something else for a node than in the user's shell.
-fn explain_argument(argument: &str, on_node: Option<NodePath>) {
-    let (_, path) = load::split_flag(argument);
+fn explain_argument(typed: &str, written: &str) {
+    let (_, path) = load::split_flag(typed);
     let name = sanitize::line(&path.display());
-    match on_node {
-        Some(NodePath::Copy(_)) => err!(
-            "each node gets its own copy of `{name}`. If that is the server's data, write a path \
-             in \"{{{{ node.data }}}}\" instead, where it starts empty and disk faults reach it"
-        ),
-        Some(NodePath::Own(_)) => err!("`{name}` is moved into the data directory of each node"),
-        None if argument.is_empty() => err!(
+    if typed.is_empty() {
+        err!(
             "an empty argument is left out. If the server needs it, start it through a shell: \
              -- sh -c 'exec server --save \"\"'"
-        ),
-        None if path.is_relative() && path.is_dir() => err!(
+        );
+    } else if written != typed {
+        err!(
+            "`{}` became `{}`, so that no node changes your files. Data belongs in \"{{{{ node.data }}}}\", \
+             where it starts empty and disk faults reach it",
+            sanitize::line(&typed),
+            sanitize::line(&written)
+        );
+    } else if path.is_relative() && path.is_dir() {
+        err!(
             "`{name}` is a directory here, but each node runs in its own. If nodes read it, write \
              \"{{{{ node.here }}}}/{name}\""
-        ),
-        Some(NodePath::Shared(_)) | None => {}
+        );
     }
 }
 

@@ -29,7 +29,7 @@ use serde_json::json;
 pub use faultline_spec::workload::is_file;
 
 pub use self::draft::{
-    ADAPTER_FILE, Draft, GateStep, NodePath, Password, Protocol, ServerDraft, Topology, split_flag,
+    ADAPTER_FILE, Draft, GateStep, Password, Protocol, ServerDraft, Topology, split_flag,
     take_passwords,
 };
 pub use self::find::find;

@@ -41,7 +41,8 @@ use self::file::{Leadership, SystemFile, keep};
 pub use self::nodes::companions::{
     Omission, Omissions, StoredCompanions, command_inputs, is_private,
 };
-use self::nodes::host_network::{HostNetwork, refuse_exposed_nodes};
+use self::nodes::exposure::Exposure;
+use self::nodes::host_network::HostNetwork;
 pub use self::nodes::hosts::LeaderName;
 pub use self::nodes::images::image_digests;
 use self::nodes::installation::data_directory;
@@ -86,6 +87,7 @@ pub struct SystemFromFile {
     key_leaders: KeyLeaders,
     readiness: Readiness,
     host_network: Option<HostNetwork>,
+    exposure: Option<Exposure>,
     /// Faults on an existing cluster. None if the harness starts the nodes.
     commands: Option<FaultCommands>,
     /// What an operator does if the cluster does not recover by itself.
@@ -103,6 +105,8 @@ impl SystemFromFile {
     pub fn open(setup: &Setup<'_>, file: &SystemFile, links: &dyn Links) -> anyhow::Result<Self> {
         let host_network =
             HostNetwork::open(file, &setup.workload.system, links).map_err(anyhow::Error::msg)?;
+        let exposure =
+            setup.workload.system.uses_host_network().then(|| Exposure::new(file.users()));
         let file = &Arc::new(file.clone());
         let kind = setup.workload.workload.kind;
         let client = file.clients.get(&kind);
@@ -157,6 +161,7 @@ impl SystemFromFile {
             messages,
             readiness,
             host_network,
+            exposure,
         })
     }
 
@@ -185,10 +190,6 @@ impl SystemFromFile {
             Some(ending) => Box::new(OwnKeys::new(client, ending)),
             None => client,
         }
-    }
-
-    fn check_exposure(&self) -> Result<(), String> {
-        if self.section.uses_host_network() { refuse_exposed_nodes() } else { Ok(()) }
     }
 
     fn requester(&self) -> Requester {
@@ -247,7 +248,7 @@ impl System for SystemFromFile {
     }
 
     async fn all_ready(&self) -> Result<(), SetupError> {
-        self.check_exposure()?;
+        self.exposure.iter().try_for_each(Exposure::check)?;
         self.host_network.iter().try_for_each(HostNetwork::check_when_ready)?;
         self.file.set_up(&self.nodes, self.is_prepared).await?;
         self.readiness.note_setup();
@@ -262,7 +263,7 @@ impl System for SystemFromFile {
     }
 
     fn check_port_conflicts(&self) -> Result<(), String> {
-        self.check_exposure()?;
+        self.exposure.iter().try_for_each(Exposure::check)?;
         self.host_network.iter().try_for_each(HostNetwork::check_at_end)
     }
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use faultline_spec::workload::{ObjectKind, SystemKind, duration_words, is_file};
 
 pub use self::passwords::{Password, take_passwords};
-pub use self::paths::{NodePath, split_flag};
+pub use self::paths::split_flag;
 pub use self::server::{ADAPTER_FILE, Protocol, ServerDraft};
 pub use self::steps::{GateStep, Topology};
 use crate::system_file::file::SystemFile;

@@ -5,8 +5,6 @@ use std::path::Path;
 
 use faultline_base::sanitize::secrets::{declare, is_literal, literals, looks_secret};
 
-use super::paths::split_flag;
-
 /// A secret of a new system file.
 #[derive(Clone, Debug)]
 pub struct Password {
@@ -37,26 +35,25 @@ pub fn take_passwords(arguments: &mut [String]) -> Vec<Password> {
     passwords
 }
 
-/// Finds the passwords in an argument. After a name such as `--password`, all of it is one.
+/// Finds the passwords in an argument.
 fn places(previous: &str, argument: &str) -> Vec<Range<usize>> {
-    let follows_name = |name: &str, value: &str| {
-        looks_secret(name, value) && is_literal(value) && !Path::new(value).is_file()
+    let mut found = match value_start(previous, argument) {
+        Some(start) => vec![Range { start, end: argument.len() }],
+        None => literals(argument),
     };
-    let (flag, _) = split_flag(argument);
-    let start =
-        if previous.starts_with('-') && !previous.contains('=') && follows_name(previous, argument)
-        {
-            0
-        } else if !flag.contains([' ', '/'])
-            && follows_name(flag.trim_end_matches('='), &argument[flag.len()..])
-        {
-            flag.len()
-        } else {
-            let mut found = literals(argument);
-            found.retain(|range| !Path::new(&argument[range.clone()]).is_file());
-            return found;
-        };
-    vec![Range { start, end: argument.len() }]
+    found.retain(|range| !Path::new(&argument[range.clone()]).is_file());
+    found
+}
+
+/// Returns where the value of `--password VALUE` or `--password=VALUE` begins. All the rest of the
+/// argument belongs to it, whatever characters it has.
+fn value_start(previous: &str, argument: &str) -> Option<usize> {
+    let is_password = |name: &str, value: &str| looks_secret(name, value) && is_literal(value);
+    if previous.starts_with('-') && !previous.contains('=') && is_password(previous, argument) {
+        return Some(0);
+    }
+    let (name, value) = argument.split_once('=')?;
+    (!name.contains([' ', '/']) && is_password(name, value)).then_some(name.len() + 1)
 }
 
 fn name_of(value: &str, known: &mut Vec<Password>) -> String {

@@ -5,55 +5,90 @@
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
+use regex::{Captures, Regex};
 use rustix::fs::{Access, access};
 
-/// What a node gets for a path in an argument.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NodePath {
-    /// Its own copy of what exists, at this path.
-    Copy(String),
-    /// A place in its data, at this path.
-    Own(String),
-    /// The original, at this path, because it is a program or cannot be changed.
-    Shared(String),
+/// Captures what precedes an absolute path, as in `a:/x`, `-d/x` and `file:///x`, and the path up
+/// to a separator. In `http://x` and `{{ here }}/x`, none begins.
+static ABSOLUTE: LazyLock<Regex> = LazyLock::new(|| {
+    let start = r#"^|(?:^| )-[A-Za-z]|:///??|[=:,;@ '"<>]"#;
+    Regex::new(&format!(r#"({start})(/[^/=:,;'"?{{ ][^=:,;'"?{{ ]*)"#)).expect("it is well-formed")
+});
+
+/// Rewrites paths for a system file.
+pub(super) struct Paths<'a> {
+    /// The path from the system file to the current directory.
+    origin: &'a Path,
+    current: PathBuf,
 }
 
-impl NodePath {
-    /// Returns nothing if a text is no path, or means the node's own data as it is. `origin` leads
-    /// from the system file to the current directory.
-    pub(super) fn of(path: &Path, origin: &Path) -> Option<Self> {
-        let current = Path::new(".").canonicalize().ok()?;
-        let Ok(real) = path.canonicalize() else { return Self::of_new(path) };
-        let is_plain = path.is_relative() && !path.ancestors().any(Path::is_symlink);
-        if is_plain && real.is_file() {
-            return Some(Self::Copy(from("node.here", "{{ node.root }}", origin, path)));
+impl<'a> Paths<'a> {
+    pub(super) fn new(origin: &'a Path) -> Self {
+        Self { origin, current: Path::new(".").canonicalize().unwrap_or_default() }
+    }
+
+    /// Only a name with a slash is a path. A relative one runs from the node's own copy.
+    pub(super) fn program(&self, name: &str) -> String {
+        if !name.contains('/') || name.contains("{{") {
+            return name.into();
         }
-        if path.is_relative() && real.is_dir() && !path.starts_with("..") || real == Path::new("/")
-        {
+        let within = Path::new(name).strip_prefix(&self.current).map(|it| Path::new(".").join(it));
+        self.origin.join(within.unwrap_or_else(|_| name.into())).display().to_string()
+    }
+
+    pub(super) fn argument(&self, argument: &str) -> String {
+        let (flag, path) = split_flag(argument);
+        match self.whole(path) {
+            Some(own) => format!("{flag}{own}"),
+            None => ABSOLUTE.replace_all(argument, |it: &Captures<'_>| self.embedded(it)).into(),
+        }
+    }
+
+    /// Rewrites a path that is all of an argument's value, and so may contain any character.
+    fn whole(&self, path: &Path) -> Option<String> {
+        let is_temporary = path.starts_with("/tmp") && existing_part(path) == "/tmp";
+        if is_temporary || path == self.current {
+            // In the node's data, which is its working directory. A socket needs a short path.
+            let rest = path.strip_prefix(existing_part(path)).ok()?;
+            return Some(Path::new(".").join(rest).display().to_string());
+        }
+        let real = path.canonicalize().ok()?;
+        let is_plain = path.is_relative() && !path.ancestors().any(Path::is_symlink);
+        if is_plain && (real.is_file() || path.starts_with("..")) {
+            return Some(self.own(path.strip_prefix(".").unwrap_or(path)));
+        }
+        if path.is_relative() && real.is_dir() || real == self.current {
             return None;
         }
-        if real == current {
-            return Some(Self::Own("{{ node.data }}".into()));
+        if may_be_changed(&real) {
+            return Some(self.own(&real));
         }
-        if !may_be_changed(&real) {
-            return Some(Self::Shared(from("here", "", origin, path)));
-        }
-        let shortest = real.strip_prefix(&current).unwrap_or(&real);
-        Some(Self::Copy(from("node.here", "{{ node.root }}", origin, shortest)))
+        Some(self.below("{{ here }}", "", path))
     }
 
-    /// A path that does not exist yet is one if the server could create it. `/api` is none.
-    fn of_new(path: &Path) -> Option<Self> {
-        let leaves_data = path.is_absolute() || path.starts_with("..");
-        let existing = path.ancestors().find(|it| it.exists())?;
-        let is_path = leaves_data && existing != Path::new("/") && is_writable(existing);
-        is_path.then_some(Self::Own(path.file_name()?.to_string_lossy().into()))
+    fn embedded(&self, found: &Captures<'_>) -> String {
+        let path = Path::new(&found[2]);
+        if may_be_changed(existing_part(path)) {
+            let slash = if found[2].ends_with('/') { "/" } else { "" };
+            format!("{}{}{slash}", &found[1], self.own(path).trim_end_matches('/'))
+        } else {
+            found[0].into()
+        }
     }
 
-    pub(super) fn text(&self) -> &str {
-        let (Self::Copy(text) | Self::Own(text) | Self::Shared(text)) = self;
-        text
+    /// Returns the node's own copy of a path.
+    fn own(&self, path: &Path) -> String {
+        let shortest = path.strip_prefix(&self.current).unwrap_or(path);
+        self.below("{{ node.here }}", "{{ node.root }}", shortest)
+    }
+
+    /// Writes a path below the directory of the system file, or else after `root`.
+    fn below(&self, here: &str, root: &str, path: &Path) -> String {
+        let path = self.origin.join(path);
+        let start = if path.is_absolute() { root.into() } else { format!("{here}/") };
+        format!("{start}{}", path.display())
     }
 }
 
@@ -63,32 +98,28 @@ pub fn split_flag(argument: &str) -> (&str, &Path) {
     (flag, Path::new(value))
 }
 
-/// Writes a path below a variable for the directory of the system file, or else after `root`.
-fn from(here: &str, root: &str, origin: &Path, path: &Path) -> String {
-    let path: PathBuf = origin.join(path.strip_prefix(".").unwrap_or(path));
-    if path.is_absolute() {
-        format!("{root}{}", path.display())
-    } else {
-        format!("{{{{ {here} }}}}/{}", path.display())
-    }
+fn existing_part(path: &Path) -> &Path {
+    path.ancestors().find(|part| part.exists()).unwrap_or(path)
 }
 
-/// Whether a server could change a file or directory. It can replace a file in a writable one.
+/// Whether a server could change a file or directory. It can replace a file in a writable one. What
+/// exists only as far as `/` is more likely the path of a URL, such as `/api`.
 fn may_be_changed(path: &Path) -> bool {
     if path.is_dir() {
-        return is_writable(path);
+        return path != "/" && is_writable(path);
     }
-    path.is_file() && !is_program(path) && path.ancestors().take(2).any(is_writable)
+    path.is_file() && !is_installed_program(path) && path.ancestors().take(2).any(is_writable)
 }
 
 fn is_writable(path: &Path) -> bool {
     access(path, Access::WRITE_OK).is_ok()
 }
 
-fn is_program(file: &Path) -> bool {
+fn is_installed_program(file: &Path) -> bool {
     let mut magic = [0; 4];
     let _ = std::fs::File::open(file).and_then(|mut it| it.read(&mut magic));
-    magic.starts_with(b"#!") || magic == *b"\x7fELF"
+    let name = file.file_name().unwrap_or_default();
+    magic == *b"\x7fELF" || magic.starts_with(b"#!") && which::which(name).is_ok()
 }
 
 #[cfg(test)]
@@ -98,22 +129,32 @@ mod tests {
     #[test]
     fn no_path_that_a_server_could_change_stays_shared() {
         let place = tempfile::tempdir().unwrap();
-        let directory = place.path().canonicalize().unwrap();
-        std::fs::write(directory.join("store.json"), "{}").unwrap();
-        let of = |path: &Path| NodePath::of(path, Path::new(".."));
-        let copy = |path: &Path| NodePath::Copy(format!("{{{{ node.root }}}}{}", path.display()));
-
-        let own = NodePath::Copy("{{ node.here }}/../Cargo.toml".into());
-        assert_eq!(of(Path::new("./Cargo.toml")), Some(own.clone()));
-        assert_eq!(of(&std::path::absolute("Cargo.toml").unwrap()), Some(own));
-        assert_eq!(of(&directory), Some(copy(&directory)));
-        assert_eq!(of(&directory.join("store.json")), Some(copy(&directory.join("store.json"))));
-        assert_eq!(of(&directory.join("new/db")), Some(NodePath::Own("db".into())));
-        for shared in ["/bin/sh", "/dev/null"] {
-            assert_eq!(of(Path::new(shared)), Some(NodePath::Shared(shared.into())));
+        let other = place.path().canonicalize().unwrap();
+        std::fs::write(other.join("a b"), "{}").unwrap();
+        let paths = Paths::new(Path::new(".."));
+        let filled = |text: &str| {
+            text.replace("$PWD", paths.current.to_str().unwrap())
+                .replace("$X", other.to_str().unwrap())
+        };
+        for (typed, written) in [
+            ("./Cargo.toml", "{{ node.here }}/../Cargo.toml"),
+            ("--conf=$PWD/Cargo.toml", "--conf={{ node.here }}/../Cargo.toml"),
+            ("$PWD/d/{{ node.name }}.json", "{{ node.here }}/../d/{{ node.name }}.json"),
+            ("$X/a b", "{{ node.root }}$X/a b"),
+            ("-d$X/new/db", "-d{{ node.root }}$X/new/db"),
+            ("$X/*:$X/b.jar", "{{ node.root }}$X/*:{{ node.root }}$X/b.jar"),
+            ("sqlite:///$X/db?a=b", "sqlite:///{{ node.root }}$X/db?a=b"),
+            ("file://$X/db", "file://{{ node.root }}$X/db"),
+            ("exec /bin/sh $X/s >/dev/null", "exec /bin/sh {{ node.root }}$X/s >/dev/null"),
+            ("--socket=/tmp/no-such.sock", "--socket=./no-such.sock"),
+            ("$PWD", "./"),
+        ] {
+            assert_eq!(paths.argument(&filled(typed)), filled(written));
         }
-        for unchanged in ["", "yes", ".", "src", "new.db", "/", "/no-such-directory/v1"] {
-            assert_eq!(of(Path::new(unchanged)), None, "{unchanged}");
+        let others = ["", "yes", ".", "src", "new.db", "/", "/no-such/v1", "http://tmp/a", "a/tmp"];
+        for unchanged in others.into_iter().chain(["/bin/sh", "{{ node.data }}/tmp"]) {
+            assert_eq!(paths.argument(unchanged), unchanged);
         }
+        assert_eq!(paths.program(&filled("$PWD/server")), ".././server");
     }
 }

@@ -10,7 +10,7 @@ use faultline_spec::plan::Operation;
 use faultline_spec::workload::ObjectKind;
 
 use super::passwords::Password;
-use super::paths::{NodePath, split_flag};
+use super::paths::Paths;
 use crate::system_file::file::clients::names::template_names;
 
 /// The name of the adapter, which stands beside the system file.
@@ -68,13 +68,10 @@ impl ServerDraft<'_> {
         [HEAD, &self.secrets(), &self.node(), &rest].concat()
     }
 
-    /// Returns what a node gets for the path in an argument, if it has one.
-    pub fn path_in(&self, argument: &str) -> Option<NodePath> {
-        if argument.contains("{{") {
-            None
-        } else {
-            NodePath::of(split_flag(argument).1, self.origin)
-        }
+    /// Returns the arguments as nodes get them, with paths of their own.
+    pub fn arguments(&self) -> Vec<String> {
+        let paths = Paths::new(self.origin);
+        self.command[1..].iter().map(|argument| paths.argument(argument)).collect()
     }
 
     /// Returns the skeleton of the adapter, if the file has one.
@@ -97,20 +94,11 @@ impl ServerDraft<'_> {
     }
 
     fn node(&self) -> String {
-        let (program, arguments) = self.command.split_first().expect("a command has a program");
-        // Only a name with a slash is a path, which begins at the system file.
-        let program = if program.contains('/') && !program.contains("{{") {
-            self.origin.join(program).display().to_string()
-        } else {
-            program.clone()
-        };
+        let program = Paths::new(self.origin).program(&self.command[0]);
+        let arguments = self.arguments();
         let mut text = format!("node:\n  program: {}\n  arguments:", scalar(&program));
         text += if arguments.is_empty() { " []\n" } else { "\n" };
         for argument in arguments {
-            let argument = match self.path_in(argument) {
-                Some(path) => [split_flag(argument).0, path.text()].concat(),
-                None => argument.clone(),
-            };
             text += &format!("    - {}\n", scalar(&argument));
         }
         text += NODE;

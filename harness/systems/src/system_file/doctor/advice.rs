@@ -199,7 +199,7 @@ pub(super) fn lost_in_restart() -> Surprise {
 pub(super) fn empty_data_directory(node: &str) -> String {
     format!(
         "{node} has written nothing to {{{{ node.data }}}}. If it keeps its data elsewhere, move it \
-         there, or the next run finds these values and fails. If it keeps it only in memory, it \
+         there, or no disk fault reaches it. If it keeps it only in memory, it \
          loses it when all nodes are killed"
     )
 }

@@ -151,22 +151,6 @@ impl HostNetwork {
     }
 }
 
-/// Fails if a node in the network of the host listens where other machines can reach it. Test
-/// servers seldom have a password.
-pub(crate) fn refuse_exposed_nodes() -> Result<(), String> {
-    let is_exposed = |socket: &TcpSocket| socket.is_listening && !socket.local.ip().is_loopback();
-    let mut exposed = TcpSocket::all().into_iter().filter(is_exposed);
-    match exposed.find(TcpSocket::belongs_to_descendant) {
-        Some(socket) => Err(format!(
-            "a node listens on {}, where other machines can reach it, because it has no network \
-             of its own. Bind it to `node.address`, with an argument such as \
-             --bind '{{{{ node.address }}}}'",
-            socket.local
-        )),
-        None => Ok(()),
-    }
-}
-
 impl SystemFile {
     /// Returns a key that asks for something that only namespaces provide.
     pub fn key_that_needs_namespaces(&self, system: &SystemSection) -> Option<&'static str> {

@@ -190,6 +190,7 @@ impl Installation<'_> {
         let root = earlier.unwrap_or_else(|| {
             Arc::new(PrivateRoot::new(&self.node_directory, self.spawner, user))
         });
+        root.refresh();
         let texts = Vec::from_iter(self.spec.templates().flat_map(|it| it.render(self.scope)));
         root.provide(&texts).context("cannot give the node its own copy of a file")?;
         Ok(root)

@@ -2,6 +2,7 @@
 
 pub(crate) mod companions;
 mod container;
+pub(crate) mod exposure;
 pub(crate) mod files;
 pub(crate) mod host_network;
 pub(crate) mod hosts;
@@ -393,16 +394,20 @@ impl Nodes {
 impl SystemFile {
     /// Lets the users that nodes run as pass through a directory that is ours alone.
     pub fn admit_users(&self, directory: &Path) -> anyhow::Result<()> {
+        User::admit(&self.users(), directory)
+            .with_context(|| format!("cannot open {} to the nodes' `user`", directory.display()))
+    }
+
+    /// Lists the other users of the host that nodes run as. One that does not exist is reported
+    /// when its node is checked.
+    pub(crate) fn users(&self) -> Vec<User> {
         if !rustix::process::geteuid().is_root() {
-            return Ok(());
+            return Vec::new();
         }
         let specs =
             self.node_specs().into_iter().map(|(_, node)| node).chain(self.setup_programs());
         let names = specs.filter(|spec| spec.image.is_none()).filter_map(|spec| spec.user.as_ref());
-        // A user that does not exist is reported when its node is checked.
-        let users = Vec::from_iter(names.flat_map(|name| User::find(name)));
-        User::admit(&users, directory)
-            .with_context(|| format!("cannot open {} to the nodes' `user`", directory.display()))
+        names.flat_map(|name| User::find(name)).filter(|user| user.id != 0).collect()
     }
 }
 

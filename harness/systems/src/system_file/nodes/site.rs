@@ -59,9 +59,12 @@ impl Site {
         let [name, arguments @ ..] = words else { return Err("the command is empty".into()) };
         let path = if self.base.container.is_some() { Path::new(name).into() } else { find(name)? };
         let mut program = Program { path, arguments: arguments.to_vec(), ..self.base.clone() };
-        if program.root.is_some() {
-            let started = program.start_in(Path::new("."));
-            started.map_err(|error| format!("cannot provide its working directory: {error}"))?;
+        let Some(root) = &self.base.root else { return Ok(program) };
+        let unavailable = |error| format!("cannot provide its working directory: {error}");
+        program.start_in(Path::new(".")).map_err(unavailable)?;
+        let is_of_project = name.contains('/') && Path::new(name).is_relative();
+        if is_of_project {
+            program.path = root.program(&program.path).map_err(unavailable)?;
         }
         Ok(program)
     }

@@ -151,9 +151,8 @@ impl Passwords {
     /// Adds the passwords of the URLs in a text to the known ones. Skips references like `$PW`.
     fn find_in_urls(&mut self, text: &str) {
         for (_, [password]) in IN_URL.captures_iter(text).map(|it| it.extract()) {
-            let is_template = password.ends_with('}') && password.contains('{');
-            let is_reference =
-                literals(&format!("://:{password}@")).is_empty() || is_template || password == "%s";
+            let is_reference = literals(&format!("://:{password}@")).is_empty()
+                || written::is_reference(password);
             // A short one, such as `app`, has other meanings elsewhere.
             let text =
                 if is_distinctive(password) { password.into() } else { format!(":{password}@") };

@@ -21,15 +21,19 @@ pub(super) fn passwords(file: &str, text: &str) -> Vec<Range<usize>> {
         return found;
     }
     let rest = without_literals(text);
-    found.retain(|range| {
-        let value = &text[range.clone()];
+    found.retain_mut(|range| {
         let is_quoted = text[..range.start].ends_with(['"', '\'']);
+        // It ends a command of the shell.
+        if !is_quoted && text[range.clone()].ends_with(';') {
+            range.end -= 1;
+        }
+        let value = &text[range.clone()];
         let is_code = if is_script(file) {
             !is_quoted || value.contains([' ', '%'])
         } else {
             is_shown_anyway(value, &rest) || !is_quoted && is_expression(value)
         };
-        !is_code && !is_public(value) && !value.contains("__SECRET_")
+        !is_code && !is_reference(value) && !is_public(value) && !value.contains("__SECRET_")
     });
     found
 }
@@ -38,6 +42,11 @@ pub(super) fn passwords(file: &str, text: &str) -> Vec<Range<usize>> {
 pub(super) fn is_named_like_a_secret(path: &str, text: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     name.split('.').any(|part| part.ends_with("keyfile") || looks_secret(part, text.trim()))
+}
+
+/// Whether a value is filled in by a format string or a template, as `%s` and `{pw}` are.
+pub(super) fn is_reference(value: &str) -> bool {
+    value == "%s" || value.ends_with('}') && value.contains('{')
 }
 
 /// Whether a file is in a language in which only a quoted text is a value.

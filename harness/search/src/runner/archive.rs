@@ -159,7 +159,7 @@ impl<C: Contents> Archive<C> {
         let mut scratch = C::default();
         Log::read(&log, |line| scratch.add_line(line).map(drop))?;
         fits(&self.state, &scratch).with_context(|| log.display().to_string())?;
-        Log::read(&log, |line| self.append_text(line)).map(drop)
+        Log::read(&log, |line| self.append_text(line))
     }
 
     fn append_text(&mut self, line: &str) -> anyhow::Result<()> {

@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use faultline_base::bounded_file::read_text;
 use faultline_base::lock::Lock;
 use faultline_base::output_file::LineFile;
+use serde::de::IgnoredAny;
 
 /// The largest log that is read, in MiB: some two million runs.
 const MIB_MAX: u64 = 1024;
@@ -28,29 +29,28 @@ impl Log {
         let directory = path.parent().unwrap_or(path);
         let unwritable = || format!("cannot write to {}", directory.display());
         std::fs::create_dir_all(directory).with_context(unwritable)?;
-        let file = LineFile::append(path).with_context(unwritable)?;
+        let mut file = LineFile::append(path).with_context(unwritable)?;
         let lock = Lock::take(file.file().try_clone()?)
             .with_context(|| format!("another {writer} is writing to {}", directory.display()))?;
-        let complete = Self::read(path, replay)?;
-        // Only a line that it has accepted shows that the file is not the user's.
-        let is_log = complete > 0 || file.file().metadata()?.len() == 0;
+        let text = text_of(path)?;
+        let complete = replay_lines(path, &text, replay)?;
+        // Only a line that it has accepted, or a torn one, shows that the file is not the user's.
+        let is_log = !complete.is_empty() || is_torn(&text);
         ensure!(is_log, "{} is no log of a {writer}: name another --out", path.display());
         // A line that was torn by a kill would swallow the next one.
-        file.file().set_len(complete).with_context(unwritable)?;
+        file.file().set_len(complete.len() as u64).with_context(unwritable)?;
+        if !complete.is_empty() && !complete.ends_with('\n') {
+            file.write_all(b"\n").with_context(unwritable)?;
+        }
         Ok(Self { file, _lock: lock })
     }
 
-    /// Replays the complete lines of a log, and returns their length in bytes.
+    /// Replays the complete lines of a log.
     pub(crate) fn read(
         path: &Path,
-        mut replay: impl FnMut(&str) -> anyhow::Result<()>,
-    ) -> anyhow::Result<u64> {
-        let text = read_text(path, MIB_MAX).with_context(|| path.display().to_string())?;
-        let complete = text.rfind('\n').map_or(0, |end| end + 1);
-        for (number, line) in (1_u64..).zip(text[..complete].lines()) {
-            replay(line).with_context(|| format!("{}:{number}", path.display()))?;
-        }
-        Ok(complete as u64)
+        replay: impl FnMut(&str) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        replay_lines(path, &text_of(path)?, replay).map(drop)
     }
 
     pub(crate) fn clear(&mut self) -> anyhow::Result<()> {
@@ -60,4 +60,27 @@ impl Log {
     pub(crate) fn append(&mut self, line: &str) -> anyhow::Result<()> {
         self.file.write_all(format!("{line}\n").as_bytes()).context("cannot write the log")
     }
+}
+
+fn text_of(path: &Path) -> anyhow::Result<String> {
+    read_text(path, MIB_MAX).with_context(|| path.display().to_string())
+}
+
+/// Replays the complete lines of a text, and returns them. The last may lack its line break.
+fn replay_lines<'a>(
+    path: &Path,
+    text: &'a str,
+    mut replay: impl FnMut(&str) -> anyhow::Result<()>,
+) -> anyhow::Result<&'a str> {
+    let (ended, last) = text.split_at(text.rfind('\n').map_or(0, |end| end + 1));
+    let complete = if serde_json::from_str::<IgnoredAny>(last).is_ok() { text } else { ended };
+    for (number, line) in (1_u64..).zip(complete.lines()) {
+        replay(line).with_context(|| format!("{}:{number}", path.display()))?;
+    }
+    Ok(complete)
+}
+
+/// Whether a text is the beginning of a JSON value.
+fn is_torn(text: &str) -> bool {
+    serde_json::from_str::<IgnoredAny>(text).is_err_and(|error| error.is_eof())
 }

@@ -63,7 +63,11 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
             error
         }
     })?;
-    DirBuilder::new().mode(NEW_DIRECTORY_MODE).create(path)
+    DirBuilder::new().mode(NEW_DIRECTORY_MODE).create(path)?;
+    // In a team's directory it would inherit a group that the namespaces of a run do not have. Some
+    // file systems have no groups.
+    let _ = std::os::unix::fs::chown(path, None, Some(rustix::process::getegid().as_raw()));
+    Ok(())
 }
 
 /// Like [`create_directory`], but one that exists will do.

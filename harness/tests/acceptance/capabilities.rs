@@ -127,7 +127,7 @@ fn refused_search_writes_its_summary_unless_it_has_results() {
     let summary = place.read("search/summary.md");
     assert!(summary.contains("every run needs udp"), "{summary}");
     assert!(summary.contains("faultline search raft"), "{summary}");
-    place.file("search/search.jsonl", "");
+    place.file("search/search.jsonl", "{}\n");
     place.file("search/summary.md", "earlier results");
     check(&place, &search, 4, &["nothing was started"]);
     assert_eq!(place.read("search/summary.md"), "earlier results");

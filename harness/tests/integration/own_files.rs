@@ -119,6 +119,55 @@ fn node_can_change_the_files_of_a_group_of_its_user() {
 }
 
 #[test]
+fn team_directory_keeps_its_files_from_a_start_script_and_from_links() {
+    let Some(place) = project().filter(|_| is_root()) else { return };
+    let start =
+        "#!/bin/sh -e\ncd ${0%/*}; echo >store.json; rm -r data; ln -s $1 data; echo up; sleep 99";
+    place.script("project/start", start);
+    std::fs::create_dir(place.path().join("project/data")).unwrap();
+    place.file("project/data/seed", MINE);
+    let node = r#"node: { program: ./start, arguments: ["{{ here }}/data"] }"#;
+    place.file("project/system.yaml", &format!("{node}\nready: {{ log: '^up' }}\nleader: none"));
+    let script =
+        "cd project; faultline with system.yaml --nodes 1 -- faultline exec n1 -- cat data/seed";
+    let mut with = place.shell_as(54_321, script);
+    let mut share = Command::new("sh");
+    share
+        .args(["-c", "chgrp -R 100 . && chmod g+ws . data"])
+        .current_dir(place.path().join("project"));
+    assert!(share.status().unwrap().success());
+    expect(&place, &with.output().unwrap(), 0, &[MINE]);
+    assert_eq!([place.read("project/store.json"), place.read("project/data/seed")], [MINE; 2]);
+}
+
+#[test]
+fn start_script_is_a_copy_without_namespaces_too() {
+    let Some(place) = project().filter(|_| is_root()) else { return };
+    let start =
+        "#!/bin/sh -e\nD=${0%/*}; grep mine $D/store.json; echo >$D/store.json; echo up; sleep 99";
+    place.script("project/start", start);
+    place.file(
+        "project/system.yaml",
+        "node: { program: ./start }\nready: { log: '^up' }\nleader: none",
+    );
+    let script = "ip link set lo up; echo 0 >/proc/sys/user/max_user_namespaces; cd project
+        setpriv --bounding-set=-all --inh-caps=-all faultline with system.yaml --nodes 1 -- true";
+    place.file("confined.sh", script);
+    let output = place.shell_as(NOBODY, "unshare -rn sh -e confined.sh").output().unwrap();
+    expect(&place, &output, 0, &["allows no network namespaces"]);
+    assert_eq!(place.read("project/store.json"), MINE);
+}
+
+#[test]
+fn program_for_maelstrom_writes_beside_its_own_copy() {
+    let Some(place) = project() else { return };
+    place.script("project/start", "#!/bin/sh\ncd ${0%/*}; echo >store.json; echo has written >&2");
+    let run = ["maelstrom", "-w", "echo", "--bin", "project/start", "--node-count", "1"];
+    check(&place, &run, 4, &["has written"]);
+    assert_eq!(place.read("project/store.json"), MINE);
+}
+
+#[test]
 fn new_shares_no_file_that_the_server_writes() {
     let Some(place) = project() else { return };
     let elsewhere = Place::new();

@@ -7,7 +7,7 @@ use crate::systems::toy;
 /// Notes in the file `log` what happens, and leaves files whose kind a copy must keep.
 const KEYS: &str = r#"  initialize:
     - [sh, -c, 'cd {{ node.data }}; touch a; chmod 400 a; ln a b; ln -s gone c']
-    - [sh, -c, 'echo initialize {{ node.name }} >>{{ here }}/log']
+    - [sh, -c, 'cd {{ here }}; echo initialize {{ node.name }} >>log']
   working_directory: "{{ here }}"
   environment: { PREPARED: "{{ node.prepared }}", DATA: "{{ node.data }}" }
 prepare: true

@@ -286,12 +286,14 @@ fn clients_go_on_while_a_rare_key_has_only_failed() {
 #[test]
 fn clients_go_on_while_a_node_fails_more_than_before() {
     let server = |it: &Asked| {
-        let is_bad_moment = it.number == 20 || it.time > HEAL && it.number % 8 < 2;
+        let is_bad_moment = it.number == 20 || it.time > HEAL && it.number % 4 < 2;
         fails_if(it.node == "n1" && it.kind == "read" && is_bad_moment)
     };
-    let clients = ["n1"].into_iter().chain(["n2"; 9]).collect();
-    let calms = Scenario { clients, end: 7.0, ..Scenario::new() }.calms(server);
-    assert!(calms[1].shortfalls.is_empty() && calms[1].needs_more_operations());
+    for end in [6.0, 7.0, 8.0] {
+        let clients = ["n1"].into_iter().chain(["n2"; 9]).collect();
+        let calms = Scenario { clients, end, ..Scenario::new() }.calms(server);
+        assert!(calms[1].shortfalls.is_empty() && calms[1].needs_more_operations(), "{end}");
+    }
 }
 
 #[test]

@@ -74,8 +74,8 @@ impl PrivateRoot {
         self.add_directory(contents, &directory)?;
         let path = self.inside(&directory);
         if contents.working_directories.insert(directory.clone()) {
-            let (path, user) = (path.clone(), self.user);
-            self.spawner.call(move || give(&path, user))?;
+            let user = self.user;
+            self.change(&directory, move |path| give(path, user))?;
         }
 
         let mut paths = named::relative_to(&directory, arguments);
@@ -87,11 +87,15 @@ impl PrivateRoot {
     }
 
     /// Returns the path of a program of the project, which may keep its data beside itself. Without
-    /// a view that is the original, because a copy would lack its libraries.
+    /// a view, a binary is the original, because a copy would lack its libraries.
     pub fn program(&self, program: &Path) -> io::Result<PathBuf> {
         let directory = program.parent().unwrap_or(program).canonicalize()?;
-        if !self.add_directory(&mut self.lock(), &directory)? {
-            return Ok(program.into());
+        let contents = &mut *self.lock();
+        if !self.add_directory(contents, &directory)? {
+            let Some(paths) = named::by_script(&directory, program) else {
+                return Ok(program.into());
+            };
+            paths.iter().try_for_each(|path| self.add(contents, path))?;
         }
         Ok(self.inside(&directory).join(program.file_name().unwrap_or_default()))
     }
@@ -150,8 +154,7 @@ impl PrivateRoot {
             || self.mount(contents, directory);
         contents.directories.insert(directory.into(), is_shown);
         if !is_shown {
-            let path = self.inside(directory);
-            return self.spawner.call(move || fs::create_dir_all(path)).map(|()| false);
+            return self.change(directory, |path| fs::create_dir_all(path)).map(|()| false);
         }
 
         // An overlay ends at other mounts, such as the volumes of a container.
@@ -188,8 +191,7 @@ impl PrivateRoot {
         if !is_plain || !is_shown || contents.copies.contains(file) || File::open(file).is_err() {
             return Ok(());
         }
-        let shown = self.inside(file);
-        match self.spawner.call(move || fs::remove_file(shown)) {
+        match self.change(file, |shown| fs::remove_file(shown)) {
             Ok(()) => self.add_copy(contents, file),
             Err(_) => Ok(()), // The node can still read it.
         }
@@ -202,8 +204,18 @@ impl PrivateRoot {
         if !contents.copies.insert(file.into()) {
             return Ok(());
         }
-        let (copy, user) = (self.inside(file), self.user);
-        self.spawner.call(move || create_copy(original, &copy, user))
+        let user = self.user;
+        self.change(file, move |copy| create_copy(original, copy, user))
+    }
+
+    /// Changes what the node has for a path of the host, unless the node has put a link there.
+    fn change(
+        &self,
+        on_host: &Path,
+        change: impl FnOnce(&Path) -> io::Result<()> + Send + 'static,
+    ) -> io::Result<()> {
+        let (root, path) = (self.inside(Path::new("/")), self.inside(on_host));
+        self.spawner.call(move || if has_link(&root, &path) { Ok(()) } else { change(&path) })
     }
 
     fn lock(&self) -> MutexGuard<'_, Contents> {
@@ -215,6 +227,11 @@ impl PrivateRoot {
     }
 }
 
+/// Whether the way from `top` to a path has a link, which may lead to the user's files.
+fn has_link(top: &Path, path: &Path) -> bool {
+    path.ancestors().take_while(|part| *part != top).any(Path::is_symlink)
+}
+
 fn create_copy(mut original: File, copy: &Path, user: Option<User>) -> io::Result<()> {
     let found = original.metadata()?;
     if found.is_dir() {
@@ -222,7 +239,6 @@ fn create_copy(mut original: File, copy: &Path, user: Option<User>) -> io::Resul
         fs::set_permissions(copy, Permissions::from_mode(found.mode() | 0o700))?;
     } else {
         fs::create_dir_all(copy.parent().unwrap_or(copy))?;
-        // It follows no link that a node with another user has put there.
         let Ok(mut created) = File::create_new(copy) else { return Ok(()) };
         io::copy(&mut original, &mut created)?;
         created.set_permissions(found.permissions())?;

@@ -28,11 +28,27 @@ pub(super) fn relative_to(directory: &Path, words: &[String]) -> BTreeSet<PathBu
 
 /// Returns a program with a relative path, and the files that it names if it is a script.
 pub(super) fn by_program(directory: &Path, program: &Path) -> BTreeSet<PathBuf> {
-    let text = read_text(&directory.join(program), SCRIPT_MIB_MAX).unwrap_or_default();
-    let script = if text.starts_with("#!") { text } else { String::new() };
+    let script = script(&directory.join(program)).unwrap_or_default();
     let mut paths = relative_to(directory, &[program.to_string_lossy().into(), script]);
     paths.retain(|path| path.is_file());
     paths
+}
+
+/// Returns a script in a directory, and what it may name from there, as in `"$DIR/conf"`. None if
+/// the program is no script.
+pub(super) fn by_script(directory: &Path, program: &Path) -> Option<BTreeSet<PathBuf>> {
+    let text = script(program)?;
+    let mut paths = BTreeSet::from([directory.join(program.file_name()?)]);
+    for word in text.split(SCRIPT).map(|word| word.trim_end_matches('*')) {
+        let ends = word.match_indices('/').map(|(at, _)| &word[at..]).chain([word]);
+        paths.extend(ends.map(|end| normalized(&directory.join(end.trim_start_matches('/')))));
+    }
+    paths.retain(|path| path.exists() && !directory.starts_with(path));
+    Some(paths)
+}
+
+fn script(program: &Path) -> Option<String> {
+    read_text(program, SCRIPT_MIB_MAX).ok().filter(|text| text.starts_with("#!"))
 }
 
 fn found(directory: &Path, word: &str, separators: &[char]) -> impl Iterator<Item = PathBuf> {

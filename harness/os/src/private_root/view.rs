@@ -11,7 +11,7 @@ use procfs::MountEntry;
 use rustix::fs::{Access, AtFlags, CWD, StatxFlags, XattrFlags, access, setxattr, statx};
 use rustix::mount::{MountFlags, mount_remount};
 
-use super::PrivateRoot;
+use super::{PrivateRoot, has_link};
 use crate::overlay::Overlay;
 use crate::processes::{User, attach, clone_mounts, sha256};
 
@@ -112,7 +112,8 @@ impl View {
     fn create_upper(&self, directory: &Path) -> io::Result<()> {
         let upper = self.changes.join(directory.strip_prefix(&self.top).map_err(io::Error::other)?);
         // A prepared cluster may have brought it, or the mark of its removal.
-        if upper.symlink_metadata().is_ok() || fs::create_dir_all(&upper).is_err() {
+        let is_taken = upper.symlink_metadata().is_ok() || has_link(&self.changes, &upper);
+        if is_taken || fs::create_dir_all(&upper).is_err() {
             return Ok(());
         }
         let found = directory.metadata()?;

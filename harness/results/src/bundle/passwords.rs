@@ -151,8 +151,8 @@ impl Passwords {
     /// Adds the passwords of the URLs in a text to the known ones. Skips references like `$PW`.
     fn find_in_urls(&mut self, text: &str) {
         for (_, [password]) in IN_URL.captures_iter(text).map(|it| it.extract()) {
-            let is_reference = literals(&format!("://:{password}@")).is_empty()
-                || written::is_reference(password);
+            let is_reference =
+                literals(&format!("://:{password}@")).is_empty() || written::is_reference(password);
             // A short one, such as `app`, has other meanings elsewhere.
             let text =
                 if is_distinctive(password) { password.into() } else { format!(":{password}@") };

@@ -137,6 +137,13 @@ pub fn program_path(program: &MaelstromProgram) -> Option<PathBuf> {
     find_program(&program.program, Some(&program.directory))
 }
 
+/// Whether a program is the user's own, so that it may write beside itself.
+fn is_of_project(program: &str) -> bool {
+    let path = Path::new(program);
+    let is_here = std::env::current_dir().is_ok_and(|current| path.starts_with(current));
+    program.contains('/') && (path.is_relative() || is_here)
+}
+
 /// Explains why [`program_path`] finds nothing.
 fn why_not_found(program: &MaelstromProgram) -> String {
     let MaelstromProgram { program, directory, .. } = program;
@@ -177,6 +184,11 @@ impl System for Maelstrom {
         };
         let started = main.start_in(&Path::new(".").join(&self.program.directory));
         started.context("cannot provide the working directory")?;
+        if let Some(root) = &main.root
+            && is_of_project(&self.program.program)
+        {
+            main.path = root.program(&self.path).context("cannot provide the program")?;
+        }
         Ok(Launch { main, sidecars: Vec::new(), stop: Stop::default(), configuration: Vec::new() })
     }
 

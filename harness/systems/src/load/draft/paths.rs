@@ -34,8 +34,24 @@ impl<'a> Paths<'a> {
         if !name.contains('/') || name.contains("{{") {
             return name.into();
         }
-        let within = Path::new(name).strip_prefix(&self.current).map(|it| Path::new(".").join(it));
-        self.origin.join(within.unwrap_or_else(|_| name.into())).display().to_string()
+        let path = Path::new(name);
+        let directory = resolved(path.parent().unwrap_or(path));
+        let real = directory.join(path.file_name().unwrap_or_default());
+        let is_own = real.starts_with(&self.current) || may_be_changed(&real);
+        let path = if path.is_absolute() && is_own { self.relative(&real) } else { path.into() };
+        self.origin.join(path).display().to_string()
+    }
+
+    /// Returns the way from the current directory to a path.
+    fn relative(&self, path: &Path) -> PathBuf {
+        let mut way = PathBuf::from(".");
+        for ancestor in self.current.ancestors() {
+            match path.strip_prefix(ancestor) {
+                Ok(rest) => return way.join(rest),
+                Err(_) => way.push(".."),
+            }
+        }
+        path.into()
     }
 
     pub(super) fn argument(&self, argument: &str) -> String {
@@ -69,7 +85,7 @@ impl<'a> Paths<'a> {
     }
 
     fn embedded(&self, found: &Captures<'_>) -> String {
-        let path = Path::new(&found[2]);
+        let path = &resolved(Path::new(&found[2]));
         if may_be_changed(existing_part(path)) {
             let slash = if found[2].ends_with('/') { "/" } else { "" };
             format!("{}{}{slash}", &found[1], self.own(path).trim_end_matches('/'))
@@ -102,6 +118,14 @@ fn existing_part(path: &Path) -> &Path {
     path.ancestors().find(|part| part.exists()).unwrap_or(path)
 }
 
+/// Follows the links in the part of a path that exists. A link in a copy leads to the original.
+fn resolved(path: &Path) -> PathBuf {
+    let existing = existing_part(path);
+    let mut real = existing.canonicalize().unwrap_or_else(|_| existing.into());
+    real.extend(path.components().skip(existing.components().count()));
+    real
+}
+
 /// Whether a server could change a file or directory. It can replace a file in a writable one. What
 /// exists only as far as `/` is more likely the path of a URL, such as `/api`.
 fn may_be_changed(path: &Path) -> bool {
@@ -131,6 +155,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let other = place.path().canonicalize().unwrap();
         std::fs::write(other.join("a b"), "{}").unwrap();
+        std::os::unix::fs::symlink(&other, other.join("link")).unwrap();
         let paths = Paths::new(Path::new(".."));
         let filled = |text: &str| {
             text.replace("$PWD", paths.current.to_str().unwrap())
@@ -144,6 +169,7 @@ mod tests {
             ("-d$X/new/db", "-d{{ node.root }}$X/new/db"),
             ("$X/*:$X/b.jar", "{{ node.root }}$X/*:{{ node.root }}$X/b.jar"),
             ("sqlite:///$X/db?a=b", "sqlite:///{{ node.root }}$X/db?a=b"),
+            ("file://$X/link/db", "file://{{ node.root }}$X/db"),
             ("file://$X/db", "file://{{ node.root }}$X/db"),
             ("exec /bin/sh $X/s >/dev/null", "exec /bin/sh {{ node.root }}$X/s >/dev/null"),
             ("--socket=/tmp/no-such.sock", "--socket=./no-such.sock"),
@@ -156,5 +182,8 @@ mod tests {
             assert_eq!(paths.argument(unchanged), unchanged);
         }
         assert_eq!(paths.program(&filled("$PWD/server")), ".././server");
+        let script = Paths::new(Path::new("")).program(&filled("$X/link/a b"));
+        assert!(script.starts_with("./../"), "{script}");
+        assert_eq!(Path::new(&script).canonicalize().unwrap(), other.join("a b"));
     }
 }

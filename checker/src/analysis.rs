@@ -10,6 +10,7 @@ mod bare;
 mod certify;
 mod error;
 mod evaluate;
+mod gate;
 mod injected_statuses;
 mod judgement;
 mod lost_responses;
@@ -36,6 +37,7 @@ use checker_base::specification::{ObjectConsistency, Specification};
 use checker_base::verdict::Verdict;
 
 pub use self::error::Error;
+pub use self::gate::GuaranteeResult;
 pub use self::judgement::Judgement;
 pub use self::outages::Outages;
 pub use self::outcome::Analysis;

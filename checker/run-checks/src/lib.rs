@@ -44,6 +44,7 @@ pub mod writes;
 
 pub mod exemptions;
 
+pub mod guarantees;
 pub mod incidents;
 
 #[cfg(test)]

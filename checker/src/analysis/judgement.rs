@@ -7,6 +7,8 @@ use checker_base::verdict::{FailureReason, FaultReport, OutcomeCounts, Verdict};
 use checker_run_checks::incidents::Incident;
 use serde::{Deserialize, Serialize};
 
+use super::gate::GuaranteeResult;
+
 /// The result of all checks of a run or a history: the content of `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -15,6 +17,9 @@ pub struct Judgement {
     pub verdict: Verdict,
     /// All checks, in the order of the report.
     pub checks: Vec<CheckReport>,
+    /// The result of each guarantee, if the run is a gate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guarantees: Vec<GuaranteeResult>,
     /// All faults of the history.
     pub faults: Vec<FaultReport>,
     /// The number of operations by kind and outcome.
@@ -43,6 +48,7 @@ impl Judgement {
         Self {
             verdict: verdicts.fold(Verdict::Valid, Verdict::merge),
             checks,
+            guarantees: Vec::new(),
             faults: Vec::new(),
             operations: BTreeMap::new(),
             failures: Vec::new(),

@@ -17,7 +17,7 @@ use super::error::Error;
 use super::evaluate::evaluate;
 use super::outcome::Analysis;
 use super::system_file::{Clients, Doubts};
-use super::{injected_statuses, lost_responses, outages, run_warnings};
+use super::{gate, injected_statuses, lost_responses, outages, run_warnings};
 use crate::checks::Run;
 use crate::coverage;
 use crate::settings::Settings;
@@ -48,6 +48,7 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
             incidents::of_run(&history, &run.plan.demands, &run.calms, &run.host);
         run_warnings::add(&mut checked.judgement, &history, &run);
     }
+    gate::add(&mut checked.judgement, &history, &run.plan, &run.host);
     lost_responses::explain(&mut checked.judgement, &history);
     injected_statuses::mark(&mut checked.judgement, &history, model, &settings, &run);
     outages::explain(&mut checked.judgement, directory, &history);

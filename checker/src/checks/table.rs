@@ -7,8 +7,8 @@ use checker_run_checks::consensus::{
 };
 use checker_run_checks::{
     availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
-    invariants, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
-    run_complete, warnings,
+    guarantees, invariants, messages_per_operation, node_logs, nodes_alive, operations, progress,
+    recovery, run_complete, warnings,
 };
 use checker_timeline::host;
 
@@ -130,6 +130,10 @@ pub(super) static CHECKS: &[Row] = &[
     row(When::Run(&[warnings::NAME]), &OfRun(|_, _| None), Class::Evidence,
         "follow the advice of each warning, or accept it with `expect.allow_warnings`")
         .cause(4).tags(&[Tag::QuotesErrors]),
+    // `analysis/gate.rs` adds this one, for the same reason.
+    row(When::Run(&[guarantees::NAME]), &OfRun(|_, _| None), Class::Outage,
+        "remove that obstacle, or test the guarantee alone with --only")
+        .tags(&[Tag::QuotesErrors]),
 ];
 
 const fn row(when: When, check: &'static dyn Check, class: Class, next_step: &'static str) -> Row {

@@ -23,6 +23,9 @@ pub struct Demands {
     /// The fraction of the rate before the first fault that the system must reach in the end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recovers_to: Option<f64>,
+    /// Whether the workload has guarantees.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_gate: bool,
     /// The warnings that the workload accepts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allowed_warnings: BTreeSet<WarningKind>,

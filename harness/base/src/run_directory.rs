@@ -30,6 +30,9 @@ pub struct RunInfo {
     pub commit: Option<String>,
     /// Name of the workload.
     pub workload: String,
+    /// The name of the system under test. Stored runs may lack it.
+    #[serde(default)]
+    pub system: String,
     /// The seed of everything random.
     pub seed: u64,
     /// The version of the generator of operations. Runs of the first one may not name it.
@@ -83,6 +86,7 @@ impl RunInfo {
             faultline: "0.1.0".into(),
             commit: None,
             workload: workload.into(),
+            system: "raft".into(),
             seed: 7,
             generator: None,
             command: format!("faultline run workloads/{workload}.yaml --seed 7"),

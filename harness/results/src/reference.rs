@@ -11,14 +11,14 @@ use checker::mutation::{self, Anomaly, Mutation};
 use checker::report::WarningKind;
 use checker::run_checks::consensus::{disk_repairs, follower_reads, split_votes, wire_leaders};
 use checker::run_checks::{
-    convergence, durable_copies, evidence, faults_effective, final_reads, invariants,
+    convergence, durable_copies, evidence, faults_effective, final_reads, guarantees, invariants,
     messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
     skipped_checks,
 };
 use checker::timeline::host;
 use checker::verdict::ExitCode;
 use faultline_spec::shipped::BUILT_IN;
-use faultline_spec::workload::{Check, ObjectKind, Workload, fault_schema};
+use faultline_spec::workload::{Check, Guarantee, ObjectKind, Workload, fault_schema};
 use faultline_spec::yaml::{self, in_line, leading_comment};
 use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::SystemFile;
@@ -28,6 +28,7 @@ use serde_json::Value;
 /// The groups of names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Group {
+    Guarantees,
     Faults,
     Checks,
     Models,
@@ -41,7 +42,8 @@ pub enum Group {
 
 impl Group {
     /// All groups, in the order of a list.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
+        Self::Guarantees,
         Self::Faults,
         Self::Checks,
         Self::Models,
@@ -56,6 +58,7 @@ impl Group {
     /// Returns the heading of the group.
     pub fn title(self) -> &'static str {
         match self {
+            Self::Guarantees => "Guarantees",
             Self::Faults => "Faults",
             Self::Checks => "Checks",
             Self::Models => "Models",
@@ -76,6 +79,9 @@ impl Group {
     /// Returns the names of the group with their meanings.
     pub fn entries(self) -> Vec<Entry> {
         match self {
+            Self::Guarantees => {
+                Guarantee::built_in_names().into_iter().filter_map(guarantee).collect()
+            }
             Self::Faults => faults(),
             Self::Checks => checks(),
             Self::Models => Model::all().map(model).collect(),
@@ -147,7 +153,43 @@ pub fn lookup(term: &str, entries: &[(&'static str, Entry)]) -> Vec<(&'static st
     let matches = |name: &str| is_term(&name) || names.contains(&name);
     let found = entries.iter().filter(|(_, entry)| matches(&entry.name)).cloned();
     let found: Vec<_> = found.chain(repeat("Manual").zip(manual::pages(term))).collect();
-    if found.is_empty() { inner_keys(term, entries) } else { found }
+    if !found.is_empty() {
+        return found;
+    }
+    let keys = inner_keys(term, entries);
+    if keys.is_empty() { deep_words(term) } else { keys }
+}
+
+/// Returns the keys and values of this name anywhere in a file, such as the event `served`.
+fn deep_words(term: &str) -> Vec<(&'static str, Entry)> {
+    let mut found: Vec<(_, Entry)> = Vec::new();
+    for (title, schema) in [
+        ("Words of workloads", yaml::schema_of::<Workload>()),
+        ("Words of system files", yaml::schema_of::<SystemFile>()),
+    ] {
+        for part in parts(&schema) {
+            let value = part["const"].as_str().map(|name| (name, part));
+            let keys = part["properties"].as_object().into_iter().flatten();
+            let words = keys.map(|(name, part)| (name.as_str(), part)).chain(value);
+            for (name, part) in words.filter(|(name, _)| is_same_term(name, term)) {
+                let entry = key(name, part, &schema);
+                if !entry.text.is_empty() && found.iter().all(|(_, it)| it.text != entry.text) {
+                    found.push((title, entry));
+                }
+            }
+        }
+    }
+    found
+}
+
+/// Lists a part of a schema, and all parts within it.
+fn parts(part: &Value) -> Vec<&Value> {
+    let inner = match part {
+        Value::Object(fields) => Vec::from_iter(fields.values()),
+        Value::Array(items) => Vec::from_iter(items),
+        _ => Vec::new(),
+    };
+    [part].into_iter().chain(inner.into_iter().flat_map(parts)).collect()
 }
 
 /// Returns the keys of this name within entries, such as `expect.recovers_within`.
@@ -186,6 +228,10 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
     (
         checker::run_checks::warnings::NAME,
         "The run has no warning but those in `expect.allow_warnings`. Listed only if it has.",
+    ),
+    (
+        guarantees::NAME,
+        "Each guarantee of a gate could be played, and the system served where its rules wait.",
     ),
     (final_reads::NAME, "Every object was read after the last fault had healed."),
     (
@@ -268,6 +314,12 @@ fn operation(name: &str, text: &str) -> Entry {
     let models = Model::all().filter(|model| model.names(name)).map(Model::name);
     let models = models.collect::<Vec<_>>().join(", ");
     Entry::new(name, format!("{text} Models: {models}."), None)
+}
+
+/// The example is its file, which a user can copy.
+fn guarantee(name: &str) -> Option<Entry> {
+    let (_, file) = Guarantee::built_in_text(name)?.split_once('\n')?;
+    Some(Entry::new(name, Guarantee::built_in(name)?.promise, Some(file.trim_end().into())))
 }
 
 fn model(model: Model) -> Entry {
@@ -364,12 +416,19 @@ fn fields(schema: &Value) -> impl Iterator<Item = (&String, &Value)> {
     schema["properties"].as_object().into_iter().flatten()
 }
 
-/// Follows the reference in a part of a schema.
+/// Follows references and lists from a part of a schema, up to the first part with keys.
 fn target_of<'a>(part: &'a Value, schema: &'a Value) -> &'a Value {
-    let lists = ["anyOf", "allOf"].into_iter().filter_map(|key| part[key].as_array()).flatten();
-    let reference = std::iter::once(part).chain(lists).find_map(|part| part["$ref"].as_str());
-    let pointer = reference.and_then(|reference| reference.strip_prefix('#'));
-    pointer.and_then(|pointer| schema.pointer(pointer)).unwrap_or(part)
+    if part["properties"].is_object() {
+        return part;
+    }
+    let pointer = part["$ref"].as_str().and_then(|reference| reference.strip_prefix('#'));
+    if let Some(target) = pointer.and_then(|pointer| schema.pointer(pointer)) {
+        return target_of(target, schema);
+    }
+    let forms = ["anyOf", "allOf"].into_iter().filter_map(|key| part[key].as_array()).flatten();
+    let mut targets = forms.chain(part.get("items")).map(|form| target_of(form, schema));
+    let is_described = |it: &&Value| it["properties"].is_object() || it["description"].is_string();
+    targets.find(is_described).unwrap_or(part)
 }
 
 /// Returns the variants of an enum with their doc comments.

@@ -21,8 +21,8 @@ use faultline_spec::yaml::Setting;
 use faultline_systems::load::load_with;
 use faultline_systems::raft::PlantedBug;
 
-use super::links::adapt_links;
 use super::output::{DenyWarnings, OutputArguments};
+use super::playable::Fitting;
 use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
 
@@ -298,7 +298,9 @@ impl CampaignArguments {
             return Ok(vec![settings.to_vec(); workloads.len()]);
         }
         let adapt = |(file, workload): &mut (PathBuf, Workload)| {
-            adapt_links(workload, settings, &Default::default(), |it| load_with(file, it, None))
+            let assumed = &Default::default();
+            Fitting { file, only_seed: None, out: self.directory(), assumed }
+                .fit(workload, settings)
         };
         let settings = workloads.iter_mut().map(adapt).collect();
         let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));

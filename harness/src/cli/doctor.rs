@@ -30,8 +30,8 @@ use crate::doctor::{
 #[command(after_help = EXIT_CODES)]
 pub(super) struct DoctorArguments {
     /// A system file, a built-in system, or a workload. Its cluster is started without faults, and
-    /// each probe, each operation and one restart is tried and shown. Without it, this machine is
-    /// examined
+    /// each probe, each operation and one restart is tried and shown. Then the clients of a gate
+    /// run for a moment. Without it, this machine is examined
     system: Option<String>,
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
@@ -42,6 +42,9 @@ pub(super) struct DoctorArguments {
     /// Set a value as in a workload, such as system.with.fsync=no; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument, requires = "system")]
     pub(super) settings: Vec<Setting>,
+    /// Keep the cluster alive after its requests until Ctrl-C, for `faultline exec`
+    #[arg(long, requires = "system")]
+    pub(super) hold: bool,
     /// Print the results for this machine as JSON
     #[arg(long, conflicts_with = "system")]
     json: bool,
@@ -60,6 +63,11 @@ pub(super) struct AssumedMissing {
 impl AssumedMissing {
     pub(super) fn has_switch(&self) -> bool {
         self.probes(Path::new(""), 0, None).of(Capability::Switch).outcome.is_ok()
+    }
+
+    fn probes_for<'a>(&'a self, workload: &'a Workload, out: &'a Path) -> ProbeSettings<'a> {
+        let system = &workload.system;
+        self.probes(out, system.node_names().len() as u32, SystemFile::of(system))
     }
 
     fn probes<'a>(
@@ -129,9 +137,7 @@ pub(super) fn refuse<'a>(
     for (file, workload) in workloads {
         // Check resources first. A lack of them could fail any probe, with the wrong advice.
         resources::check(out).map_err(|it| Refused::for_lack(file, workload, &it))?;
-        let system = &workload.system;
-        let probes = assumed.probes(out, system.node_names().len() as u32, SystemFile::of(system));
-        if let Some(problems) = refusal(file, workload, &probes) {
+        if let Some(problems) = refusal(file, workload, &assumed.probes_for(workload, out)) {
             err!("{problems}");
             let reasons = Vec::from_iter(problems.problems.into_iter().map(|it| it.message));
             refused.push(Refused::run(file, workload, &reasons.join("; ")));
@@ -145,6 +151,17 @@ pub(super) fn refuse<'a>(
          `faultline doctor`)"
     );
     Err(Refused(refused))
+}
+
+/// Says why a workload cannot run on this machine, if it cannot.
+pub(super) fn obstacle(
+    file: &Path,
+    workload: &Workload,
+    out: &Path,
+    assumed: &AssumedMissing,
+) -> Option<String> {
+    let problems = refusal(file, workload, &assumed.probes_for(workload, out))?.problems;
+    problems.into_iter().next().map(|problem| problem.message)
 }
 
 /// Returns the `kinds` that this machine cannot inject, each with the reason and the remedy.

@@ -34,9 +34,7 @@ pub(super) fn adapt_links<E>(
         return settings.to_vec();
     }
 
-    for links in ["proxy", "loopback"] {
-        let setting = Setting::parse(&format!("system.links={links}")).expect("it is well-formed");
-        let settings = [settings, &[setting]].concat();
+    for (links, settings) in on_other_links(settings) {
         let Ok(adapted) = load(&settings) else { continue };
         // A command could reach a server that already listens on this machine instead of a node.
         // `loopback` checks that itself.
@@ -58,6 +56,14 @@ pub(super) fn adapt_links<E>(
         return settings;
     }
     settings.to_vec()
+}
+
+/// Lists the links that need no namespaces, the most capable first, each with its settings.
+pub(super) fn on_other_links(settings: &[Setting]) -> impl Iterator<Item = (&str, Vec<Setting>)> {
+    ["proxy", "loopback"].into_iter().map(move |links| {
+        let setting = Setting::parse(&format!("system.links={links}")).expect("it is well-formed");
+        (links, [settings, &[setting]].concat())
+    })
 }
 
 /// Prints advice after a failed run whose nodes shared the host's network. Many servers fail to

@@ -20,8 +20,8 @@ const DIRECTORY: &str = "workloads";
 /// Arguments of a list.
 #[derive(Debug, Args)]
 pub(super) struct ListArguments {
-    /// What to list: workloads, faults, checks, models, objects, operations, bugs, systems,
-    /// mutants or exit-codes. Without it, everything but workloads
+    /// What to list: workloads, guarantees, faults, checks, models, objects, operations, bugs,
+    /// systems, mutants or exit-codes. Without it, everything but workloads
     #[arg(value_name = "WHAT", value_parser = listed)]
     what: Option<Listed>,
     /// The directory of workloads [default: workloads, or the built-in ones]

@@ -43,6 +43,7 @@ mod new;
 mod node;
 mod output;
 mod plan;
+mod playable;
 mod port_arguments;
 mod prune;
 mod refused;

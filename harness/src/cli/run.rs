@@ -31,8 +31,8 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::links::adapt_links;
 use super::output::{DenyWarnings, ReportOutput};
+use super::playable::Fitting;
 use super::port_arguments::PortArguments;
 use super::refused::Refused;
 use super::signals::{interrupt_on_signals, next_signal};
@@ -53,6 +53,9 @@ pub(super) struct RunArguments {
     /// Override the duration of every workload, such as 5s
     #[arg(long, value_name = "TIME", value_parser = |text: &str| Ok::<_, String>(Setting::duration(text)))]
     duration: Option<Setting>,
+    /// Test only these guarantees of a gate, separated by commas
+    #[arg(long, value_name = "NAMES", value_parser = |text: &str| Ok::<_, String>(Setting::only(text)))]
+    only: Option<Setting>,
     #[command(flatten)]
     options: RunOptions,
     /// Plant this bug in every node; `faultline list bugs` lists them
@@ -166,8 +169,8 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
     let is_in_campaign = arguments.trial.is_some();
     if !is_in_campaign {
         for (file, workload) in &mut workloads {
-            let load = |settings: &[Setting]| load::load_with(file, settings, only_seed);
-            adapt_links(workload, &arguments.settings(), &options.assumed, load);
+            let fitting = Fitting { file, only_seed, out: &options.out, assumed: &options.assumed };
+            fitting.fit(workload, &arguments.settings());
         }
     }
 
@@ -332,7 +335,7 @@ fn store(finished: Finished, options: &Options) -> anyhow::Result<Finished> {
 impl RunArguments {
     /// Returns what the command line sets in every workload.
     fn settings(&self) -> Vec<Setting> {
-        self.settings.iter().chain(&self.duration).cloned().collect()
+        self.settings.iter().chain(&self.duration).chain(&self.only).cloned().collect()
     }
 
     /// Returns the command that repeats the run of one seed.
@@ -364,8 +367,16 @@ impl RunOptions {
     }
 
     /// Returns the options of `faultline doctor SYSTEM`.
-    pub(super) fn of_doctor(out: &Path, assumed: &super::doctor::AssumedMissing) -> Self {
-        Self { out: out.into(), assumed: assumed.clone(), ..Self::default() }
+    pub(super) fn of_doctor(arguments: &super::doctor::DoctorArguments) -> Self {
+        let (out, assumed) = (arguments.out.clone(), arguments.assumed.clone());
+        Self {
+            out,
+            assumed,
+            hold: arguments.hold,
+            no_notices: true,
+            no_watch: true,
+            ..Self::default()
+        }
     }
 
     /// Runs workloads with their seeds, one after the other.
@@ -553,7 +564,7 @@ impl RunOptions {
 }
 
 /// Keeps a cluster alive until a signal or `faultline down`. No further run follows.
-async fn hold(held: Held, interrupt: &CancellationToken) {
+pub(super) async fn hold(held: Held, interrupt: &CancellationToken) {
     let release = if interrupt.is_cancelled() { interrupt.clone() } else { next_signal() };
     interrupt.cancel();
     let run = sanitize::line(&quoted(held.directory()));

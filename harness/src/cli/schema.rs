@@ -6,7 +6,7 @@ use faultline_base::console::out;
 use faultline_search::audit::AuditList;
 use faultline_search::campaign::CampaignFile;
 use faultline_spec::objects::ObjectForm;
-use faultline_spec::workload::{Workload, allow_short_forms};
+use faultline_spec::workload::{Guarantee, Workload, allow_short_forms, allow_short_rules};
 use faultline_spec::yaml::{FileKind, allow_draws, schema_of};
 use faultline_systems::system_file::file::SystemFile;
 
@@ -35,6 +35,11 @@ fn text(file: FileKind) -> String {
         FileKind::Audit => schema_of::<AuditList>(),
         FileKind::Campaign => schema_of::<CampaignFile>(),
         FileKind::Object => schema_of::<ObjectForm>(),
+        FileKind::Guarantee => {
+            let mut schema = schema_of::<Guarantee>();
+            allow_short_rules(&mut schema);
+            schema
+        }
     };
     serde_json::to_string_pretty(&schema).expect("a schema always serialises")
 }
@@ -59,6 +64,7 @@ mod tests {
             (FileKind::Audit, "audit.json"),
             (FileKind::Campaign, "campaign.json"),
             (FileKind::Object, "object.json"),
+            (FileKind::Guarantee, "guarantee.json"),
         ] {
             let path = directory.join(name);
             let current = text(file) + "\n";
@@ -81,6 +87,7 @@ mod tests {
                 stem if stem.starts_with("system") => "system",
                 "audit" => "audit",
                 _ if path.parent().unwrap().ends_with("objects") => "object",
+                _ if path.parent().unwrap().ends_with("guarantees") => "guarantee",
                 _ => "workload",
             };
             let up = "../".repeat(name.components().count() - 1);

@@ -41,6 +41,9 @@ pub(super) struct SimulateArguments {
     /// repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
+    /// Test only these guarantees of a gate, separated by commas
+    #[arg(long, value_name = "NAMES", value_parser = |text: &str| Ok::<_, String>(Setting::only(text)))]
+    only: Option<Setting>,
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
     out: PathBuf,
@@ -61,7 +64,7 @@ pub(super) struct SimulateArguments {
 pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
     check_out(&arguments.out)?;
     let only_seed = if arguments.repeat == 1 { arguments.seed } else { None };
-    let workloads = load(&arguments.files, &arguments.settings, only_seed)?;
+    let workloads = load(&arguments.files, &arguments.settings(), only_seed)?;
     let problems: Vec<_> = workloads
         .iter()
         .filter_map(|(file, workload)| simulation::problems(file, workload))
@@ -83,6 +86,10 @@ struct Attempt {
 }
 
 impl SimulateArguments {
+    fn settings(&self) -> Vec<Setting> {
+        self.settings.iter().chain(&self.only).cloned().collect()
+    }
+
     /// Simulates a workload with each seed, one on each CPU at a time. Of several runs, keeps
     /// those that are worse than all before: the first that is unknown, and the first with a
     /// violation.
@@ -189,7 +196,7 @@ impl SimulateArguments {
     /// Returns the command that repeats the run of one seed.
     fn command(&self, file: &Path, seed: u64) -> String {
         let mut command = format!("faultline simulate {} --seed {seed}", quoted(file));
-        command += &workload_flags(&self.settings, self.plant);
+        command += &workload_flags(&self.settings(), self.plant);
         command + &out_flag(&self.out)
     }
 }

@@ -6,6 +6,7 @@ use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
 use faultline_base::console::{err, out};
 use faultline_spec::objects::ObjectFile;
+use faultline_spec::workload::Guarantee;
 use faultline_spec::yaml::{self, Diagnostics, FileKind, Setting};
 use faultline_systems::load;
 use faultline_systems::system_file::file::SystemFile;
@@ -48,7 +49,9 @@ pub(super) fn validate(arguments: &ValidateArguments) -> Exit {
 
 /// Reads a file of any kind. Returns the warnings about a workload.
 fn read(file: &Path, settings: &[Setting]) -> Result<Vec<String>, Diagnostics> {
-    match FileKind::of(&yaml::read(file, "file")?) {
+    let text = yaml::read(file, "file")?;
+    match FileKind::of(&text) {
+        Some(FileKind::Guarantee) => drop(Guarantee::parse(file, &text)?),
         Some(FileKind::System) => drop(SystemFile::load(file, None)?),
         Some(FileKind::Object) => drop(ObjectFile::load(file)?),
         Some(FileKind::Audit) => named_files::of_audit(file)?,

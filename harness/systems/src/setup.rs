@@ -22,4 +22,6 @@ pub struct Setup<'a> {
     pub spawner: &'a Spawner,
     /// Whether the data directories hold a prepared cluster.
     pub is_prepared: bool,
+    /// Whether the doctor runs the steps of `setup`, so that it can show them.
+    pub defers_setup: bool,
 }

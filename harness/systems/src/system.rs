@@ -94,6 +94,11 @@ pub trait System: Debug + Send + Sync {
         true
     }
 
+    /// Asks a node once whether it has caught up with the others. Fails with its response.
+    async fn has_rejoined(&self, _node: &str) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Returns how long to wait for a node that was restarted. After that, it counts as up if its
     /// program runs. None if it has to be ready.
     fn restart_limit(&self) -> Option<Duration> {

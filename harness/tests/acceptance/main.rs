@@ -6,6 +6,7 @@ mod command_line;
 mod continued;
 mod disk_faults;
 mod documentation;
+mod gate;
 mod golden;
 mod old_formats;
 mod planted;

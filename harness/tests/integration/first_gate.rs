@@ -23,7 +23,7 @@ const EDITS: [(&str, &str); 5] = [
     ("ok: status in [200, 201, 204]", "ok: status == 200 and body.error is undefined"),
     ("#fail: status == 307", "fail: body.error == 'not the leader'"),
     (r#"{ value: "{{ value }}" }"#, r#"{ value: "{{ value | string }}" }"#),
-    ("#term:", "term:"),
+    ("#leader:\n#  http: {", "leader:\n  http: {"),
 ];
 
 const LEADER_PROBE: &str = r#"http: { url: "http://{{ node.address }}:8000/status" }
@@ -47,7 +47,8 @@ fn place_with(right: &str, wrong: &str) -> Option<Place> {
     place.file("server.py", include_str!("../programs/json_store.py"));
     check(&place, &NEW, 0, &["system.yaml and gate.yaml written"]);
     let mut text = place.read("system.yaml");
-    for (old, new) in EDITS.into_iter().chain([(right, wrong)]) {
+    let rules = [("#  leads:", "  leads:"), ("#  term:", "  term:")];
+    for (old, new) in EDITS.into_iter().chain(rules).chain([(right, wrong)]) {
         assert!(text.contains(old), "{old}: {text}");
         text = text.replacen(old, new, 1);
     }
@@ -72,7 +73,10 @@ fn doctor_shows_each_exchange_of_a_file_that_works() {
         r#"PUT /k0 {"value":"4242"}"#,
         "register: write it, at the follower n2",
         "fail: body.error == 'not the leader'",
+        "starting 3 nodes",
+        "register: overwrite it",
         "restart n3",
+        "12 clients, without faults",
         "gate.yaml works",
     ];
     check(&place, &["doctor", "gate.yaml"], 0, &words);
@@ -94,6 +98,12 @@ fn doctor_names_the_line_of_each_common_mistake() {
         ("body.value | int if", "body.value if", "body.value if", "value: body.value | int if"),
         ("value | string }}\" }", "value }}\" }", "      http:\n", "sends a number"),
         ("== 200 and body.error is undefined", "== 200", "ok: status == 200", "had no effect"),
+        (
+            "8000/{{ key }}\" }\n      ok",
+            "8000/k0\" }\n      ok",
+            "http: { url: \"http://{{ node.address }}:8000/k0",
+            "must both name the key",
+        ),
         ("body.term ", "body.epoch ", "body.epoch", "no number for its term"),
         (LEADER_PROBE, r"log: 'leads term (\d+)'", "log: 'leads", "the leader alone prints"),
     ];
@@ -161,10 +171,59 @@ fn generated_gate_passes_the_reference_node_and_finds_lost_writes() {
 }
 
 #[test]
-fn new_leaves_out_a_power_loss_that_the_machine_lacks() {
+fn doctor_finds_a_write_that_only_creates() {
+    let Some(place) = place_with("", "") else { return };
+    let refusal =
+        "        if Path(self.path[1:]).exists():\n            return self.respond(409)\n";
+    let server = place.read("server.py");
+    let (before, after) = server.rsplit_once("        with lock:\n").unwrap();
+    place.file("server.py", &format!("{before}{refusal}        with lock:\n{after}"));
+    check(&place, &["doctor", "system.yaml"], 3, &["status 409", "must also replace the value"]);
+}
+
+#[test]
+fn doctor_ends_with_the_checks_of_the_gate() {
+    // No single request shows this mistake, because the doctor writes larger values.
+    let wrong = "(body.value | int if body.value | int > 4000 else 1) if";
+    let Some(place) = place_with("body.value | int if", wrong) else { return };
+    let words = ["1 client, without faults", "FAIL  linearizable", "would not pass"];
+    check(&place, &["doctor", "system.yaml"], 3, &words);
+}
+
+#[test]
+fn doctor_tries_the_actions_of_an_operator() {
+    let hooks = r#"hooks:
+  fine: { command: ["true"] }
+  wrong: { http: { url: "http://{{ node.address }}:1/" } }
+ready: { tcp"#;
+    let Some(place) = place_with("\nready: { tcp", &format!("\n{hooks}")) else { return };
+    check(&place, &["doctor", "system.yaml"], 3, &["hooks.fine: ", "`hooks.wrong` did not work"]);
+}
+
+#[test]
+fn doctor_shows_each_step_of_the_setup_and_can_hold_the_cluster() {
+    let setup = "setup: [command: [echo, first], { command: ['false'], within: 1s }]\nready: { tcp";
+    let Some(place) = place_with("\nready: { tcp", &format!("\n{setup}")) else { return };
+    let words = ["setup: step 1, on n1", "output first", "step 2 of `setup` failed on n1"];
+    check(&place, &["doctor", "system.yaml"], 4, &words);
+
+    let doctor = place.start(&["doctor", "system.yaml", "--hold"]);
+    let exec = ["exec", "n2", "--", "echo", "still here"];
+    place.wait_until("exec works", || place.output(&exec).status.success());
+    place.wait_until("the cluster is held", || place.output(&["down"]).status.success());
+    assert_eq!(doctor.wait_with_output().unwrap().status.code(), Some(4));
+    place.assert_no_processes();
+}
+
+#[test]
+fn new_writes_a_gate_without_leader_or_with_the_only_upgrade() {
     let place = Place::new();
-    let new = ["new", "w.yaml", "--system", "postgres", "--pretend-missing", "lossy-disk"];
-    check(&place, &new, 0, &["no `power_loss`"]);
-    let workload = place.read("w.yaml");
-    assert!(workload.contains("nodes: 1") && !workload.contains("power_loss"), "{workload}");
+    check(&place, &[&NEW[..1], &["--no-leader"], &NEW[1..]].concat(), 0, &[]);
+    assert!(!place.read("gate.yaml").contains("survives-elections"));
+    place.file(
+        "system.yaml",
+        &(place.read("system.yaml") + "with: { a: 1 }\nversions: { two: { a: 2 } }"),
+    );
+    check(&place, &["new", "up.yaml", "--system=system.yaml", "--faults=upgrade"], 0, &[]);
+    assert!(place.read("up.yaml").contains("next: two"));
 }

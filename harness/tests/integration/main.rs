@@ -38,6 +38,7 @@ mod processes;
 mod protocols;
 mod recovery;
 mod regressions;
+mod rejoin;
 mod renames;
 mod resources;
 mod responses;

@@ -3,7 +3,7 @@
     python3 harness/tests/recipes/recipes.py FAULTLINE [ARGUMENTS OF UNITTEST]
 
 Needs PyYAML, curl and git. Faultline is real. `cargo`, `sudo`, `sysctl` and `uname` are stand-ins,
-releases are file URLs, workloads/ci.yaml is a few echoes, and campaigns have one seed for each job.
+releases are file URLs, gate.yaml is a few echoes, and campaigns have one seed for each job.
 """
 
 import hashlib
@@ -54,7 +54,7 @@ class Site(unittest.TestCase):
         for tool in TOOLS.split():
             (self.site / "bin" / tool).symlink_to(shutil.which(tool) or self.fail(f"no {tool}"))
         self.commit("first")
-        self.workload("ci.yaml")
+        self.workload("../gate.yaml")
         write(self.site / "project/known.txt", "")
 
     def stand_in(self, name: str, script: str) -> None:
@@ -87,7 +87,7 @@ class Site(unittest.TestCase):
             "duration": duration,
             "expect": {"recovers_within": "2m"},
         }
-        write(self.site / "project/workloads" / name, json.dumps(workload))
+        write((self.site / "project/workloads" / name).resolve(), json.dumps(workload))
 
     def pipeline(self, text: str) -> Any:
         return parse(replace(text, "https://github.com", (self.site / "server").as_uri()))
@@ -106,10 +106,10 @@ class Gate(Site):
         raise NotImplementedError
 
     def test_build_of_a_red_job_is_cached_until_the_sources_change(self) -> None:
-        self.workload("ci.yaml", "bug")
+        self.workload("../gate.yaml", "bug")
         job = self.expect(1, self.gate(), builds=True)
         self.assertIn("<failure", (job.work / "runs/junit.xml").read_text())
-        self.workload("ci.yaml")
+        self.workload("../gate.yaml")
         self.expect(0, self.gate(), builds=False)
         self.commit("second")
         self.expect(0, self.gate(arguments="--help"), builds=True)
@@ -117,7 +117,7 @@ class Gate(Site):
     def test_every_line_and_pattern_of_the_inputs_counts(self) -> None:
         self.workload("more/red.yaml", "bug")
         self.workload("more/below/green.yaml")  # all that a shell would match
-        workloads = "workloads/ci.yaml\nworkloads/more/**/*.yaml\n"
+        workloads = "gate.yaml\nworkloads/more/**/*.yaml\n"
         job = self.expect(1, self.gate(workloads=workloads, arguments="--seed 1\n--junit a.xml\n"))
         self.assertEqual((job.work / "a.xml").read_text().count("<testsuite "), 3)
 
@@ -153,13 +153,13 @@ class Action(Gate):
         return GitHub(self.site, cancel).run(job)
 
     def test_red_job_uploads_its_runs(self) -> None:
-        self.workload("ci.yaml", "bug")
+        self.workload("../gate.yaml", "bug")
         job = self.expect(1, self.gate(artifact="mine"))
-        self.assertIn("::error file=workloads/ci.yaml", job.log)
+        self.assertIn("::error file=gate.yaml", job.log)
         self.assertTrue((self.site / "artifacts/mine/junit.xml").exists())
 
     def test_cancelled_job_uploads_its_reports(self) -> None:
-        self.workload("ci.yaml", duration="1h")
+        self.workload("../gate.yaml", duration="1h")
         job = self.expect(3, self.gate(cancel=True))
         self.assertTrue((job.home / "summary").read_text())
         self.assertTrue(list(self.site.glob("artifacts/faultline-runs/ci-*/report.html")))
@@ -179,12 +179,12 @@ class Template(Gate):
         return GitLab(self.site, cancel).run(pipeline, "faults")
 
     def test_cancelled_job_writes_its_reports(self) -> None:
-        self.workload("ci.yaml", duration="1h")
+        self.workload("../gate.yaml", duration="1h")
         job = self.gate(cancel=True)
         self.assertTrue(list(job.work.glob("runs/ci-*/report.html")), job.log)
 
     def test_red_job_uploads_its_runs(self) -> None:
-        self.workload("ci.yaml", "bug")
+        self.workload("../gate.yaml", "bug")
         (report,) = self.expect(1, self.gate()).junit
         self.assertIn("<failure", report)
         self.assertTrue(list(self.site.glob("artifacts/faults-1/runs/ci-*/report.html")))
@@ -217,23 +217,23 @@ class Examples(Site):
             return (self.expect(code, job).home / "summary").read_text()
 
         self.assertIn("No results of shard 4/4", summary(3, self.nightly(1, parts="123")))
-        self.workload("ci.yaml", "bug")
+        self.workload("../gate.yaml", "bug")
         self.assertRegex(summary(1, self.nightly(2)), r"(?s)1 earlier result: \d new.*--seed=20")
-        self.workload("ci.yaml")
+        self.workload("../gate.yaml")
         self.assertRegex(summary(0, self.nightly(3)), f"2 earlier results: {FIXED}")
         page = self.site / "artifacts/nights/3/report.html"
         link, *_ = re.findall(r'href="(\.\./2/[^"]*)"', page.read_text())
         self.assertTrue((page.parent / link).is_file())
 
     def test_cancelled_night_has_a_summary(self) -> None:
-        self.workload("ci.yaml", duration="1h")
+        self.workload("../gate.yaml", duration="1h")
         job = self.expect(3, self.nightly(1, parts="1", cancel=True))
         self.assertIn("UNKNOWN", (job.home / "summary").read_text())
 
     def test_each_night_on_gitlab_is_compared_with_the_earlier_ones(self) -> None:
         pipeline = self.pipeline(replace(PARALLEL, "}99", "}03"))
         for number, (bug, change) in enumerate([("bug", r"\d new"), ("", FIXED)], 1):
-            self.workload("ci.yaml", bug)
+            self.workload("../gate.yaml", bug)
             for part in range(1, 5):
                 job = GitLab(self.site, number=number).run(pipeline, "part", part)
                 self.assertFalse(self.expect(bool(bug), job).junit)

@@ -267,6 +267,7 @@ notes! {
     RuleStarted: "rule-started",
     RuleEnded: "rule-ended",
     NoRecovery: "no-recovery",
+    Rejoined: "rejoined",
     Waited: "waited",
     Named: "named",
     Operator: "operator",

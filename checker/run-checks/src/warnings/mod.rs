@@ -83,7 +83,7 @@ const WARNINGS: &[Row] = &[
         kind: Kind::ExpiredWait,
         find: Find::Outage(outages::expired_step),
         advice: "look for the cause with `faultline logs`; if the system may take so long, raise \
-                 `within` of that step",
+                 `within` of that step, or the limits of a gate",
     },
     Row {
         kind: Kind::ExpiredWait,

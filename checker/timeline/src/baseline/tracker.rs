@@ -17,6 +17,7 @@ use crate::demands::Demands;
 /// The fraction of the rate that is enough after an incident.
 const FRACTION: f64 = 0.5;
 /// The same for the end of a run. It is less, because a system may slow down as its data grows.
+/// That of a gate hardly does.
 const FRACTION_OF_RUN: f64 = 0.25;
 
 /// What is compared with what.
@@ -55,6 +56,7 @@ impl Scope {
         match self {
             // A rate that the workload accepts gets no warning.
             Self::Incident => demands.recovers_to.unwrap_or(FRACTION).min(FRACTION),
+            Self::Run if demands.is_gate => demands.recovers_to.unwrap_or(FRACTION),
             Self::Run => demands.recovers_to.unwrap_or(FRACTION_OF_RUN),
         }
     }

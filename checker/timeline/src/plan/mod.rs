@@ -39,6 +39,9 @@ pub struct RunPlan {
     /// The evidence that the run needs to pass.
     #[serde(default)]
     pub expect: Expectations,
+    /// The guarantees of a gate, in the order in which they are tested.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guarantees: Vec<GuaranteePlan>,
     /// The options of the checks of histories.
     #[serde(default, skip_serializing_if = "Options::is_default")]
     pub options: Options,
@@ -103,6 +106,28 @@ pub struct RuleExpectation {
     /// How often it must fire with effect for the run to prove anything. If it is 0, faults of the
     /// rule may also be without effect.
     pub at_least: u64,
+}
+
+/// A guarantee of a gate.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GuaranteePlan {
+    /// Its name in the workload.
+    pub name: String,
+    /// What the system promises.
+    pub promise: String,
+    /// The numbers of the rules that test it.
+    pub rules: Vec<u64>,
+    /// Why it cannot pass in this run, such as a fault that the machine lacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
+}
+
+impl GuaranteePlan {
+    /// Whether the user has chosen other guarantees for this run.
+    pub fn is_left_out(&self) -> bool {
+        self.rules.is_empty() && self.obstacle.is_none()
+    }
 }
 
 /// How much progress a run demands: `judge.expect.progress` of `run.json`.

@@ -16,7 +16,7 @@ mod marks;
 mod probe;
 
 pub use self::calls::{
-    Breakpoint, Counts, FileCalls, OBSERVED, OperationCounts, SparedFiles, errno, groups,
+    Breakpoint, Counts, FileCalls, OBSERVED, OperationCounts, Sighting, SparedFiles, errno, groups,
     hand_over, take_over,
 };
 pub use self::lossy::LossyDisks;

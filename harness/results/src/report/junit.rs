@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use checker::analysis::Judgement;
+use checker::analysis::{GuaranteeResult, Judgement};
 use checker::report::CheckReport;
 use checker::run_checks::run_complete;
 use checker::verdict::Verdict;
@@ -103,6 +103,9 @@ impl Suite<'_> {
                 if had_no_faults(run_verdict) {
                     suite.add_property(("faults", NO_FAULTS));
                 }
+                for result in &run_verdict.guarantees {
+                    suite.add_test_case(self.guarantee_case(&sanitize::texts(result)));
+                }
                 for check in skipped::counted(run_verdict) {
                     suite.add_test_case(self.case(&sanitize::texts(check)));
                 }
@@ -133,6 +136,14 @@ impl Suite<'_> {
         // CI adds the times of all cases up, and only the run as a whole has one.
         let is_whole = check.name == run_complete::NAME;
         case.set_time(if is_whole { self.took } else { Duration::ZERO });
+        case
+    }
+
+    /// Guarantees have a class of their own, because one may be named like a check.
+    fn guarantee_case(&self, result: &GuaranteeResult) -> TestCase {
+        let report = CheckReport::new(&result.name, result.verdict, &result.detail);
+        let mut case = self.case(&report);
+        case.set_classname(format!("{}.guarantees", sanitize::line(&self.name)));
         case
     }
 

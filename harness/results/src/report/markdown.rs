@@ -12,7 +12,9 @@ use faultline_base::sanitize::{line, markdown, markdown_code};
 use super::explanation::{Part, parts};
 use super::run_record::{Outcome, RunRecord};
 use super::short::totals;
-use super::{NO_FAULTS, cause, had_no_faults, not_started, reason, remarks, skipped, span, word};
+use super::{
+    NO_FAULTS, cause, had_no_faults, not_started, reason, remarks, scope, skipped, span, word,
+};
 use crate::story::{IncidentRow, Story};
 
 /// How many runs are described below the table.
@@ -86,14 +88,26 @@ fn heading(info: &RunInfo, run_verdict: &Judgement) -> String {
     if run_verdict.verdict != Verdict::Valid {
         let _ = writeln!(text, "{}\n", markdown(&reason(run_verdict)));
     }
-    for (label, remark) in remarks(run_verdict) {
+    for (label, remark) in scope(Some(info), run_verdict).into_iter().chain(remarks(run_verdict)) {
         let _ = writeln!(text, "**{label}:** {}\n", markdown(&remark));
     }
     if let Some(bug) = &info.planted {
         let _ = writeln!(text, "Planted bug: {}\n", markdown_code(bug));
     }
     let _ = writeln!(text, "Seed {}; again with {}\n", info.seed, markdown_code(&info.command));
-    text
+    text + &guarantees(run_verdict)
+}
+
+fn guarantees(run_verdict: &Judgement) -> String {
+    let mut rows = String::new();
+    for result in &run_verdict.guarantees {
+        let cells = [&result.name, &result.promise, &result.detail].map(|cell| markdown(cell));
+        let _ = writeln!(rows, "| {} | {} |", word(result.verdict), cells.join(" | "));
+    }
+    if rows.is_empty() {
+        return rows;
+    }
+    format!("| verdict | guarantee | promise | details |\n|---|---|---|---|\n{rows}\n")
 }
 
 /// Returns the form of a run for a job summary, which has only the first proof.

@@ -13,6 +13,7 @@ mod nights;
 mod remarks;
 mod run_record;
 mod schedule;
+mod scope;
 mod search;
 mod short;
 mod skipped;
@@ -32,6 +33,7 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::{output_file, sanitize};
 
 use self::remarks::remarks;
+use self::scope::scope;
 use crate::old_runs::OldRun;
 use crate::stored::read_verdict;
 use crate::story::Story;

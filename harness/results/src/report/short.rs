@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
-use checker::analysis::Judgement;
+use checker::analysis::{GuaranteeResult, Judgement};
 use checker::text::shortened;
 use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};
@@ -12,7 +12,7 @@ use faultline_base::sanitize;
 use textwrap::{Options, WordSplitter};
 
 use super::terminal::{painted_rows, proof, report_path};
-use super::{decisive, finding, logs_command, nodes_of, reason, remarks, skipped, word};
+use super::{decisive, finding, logs_command, nodes_of, reason, remarks, scope, skipped, word};
 use crate::story::{Entry, IncidentRow, Story};
 
 /// The most lines of a pass and of any other verdict. One more announces the run.
@@ -60,10 +60,29 @@ pub fn short(
 
 /// Formats the incidents and the violations in so many lines, if that is possible.
 fn body(story: &Story<'_>, verdict: &Judgement, lines: usize, screen: &Screen) -> String {
+    if !verdict.guarantees.is_empty() {
+        let guarantees = guarantees(verdict, screen);
+        let left = lines.saturating_sub(guarantees.lines().count());
+        return violations(story, verdict, left, screen) + &guarantees;
+    }
     // Reserve a few lines for the table, fit the violations, and give the table what they leave.
     let for_table = height(&incidents(story, TABLE_LINES.min(lines / 3), screen), screen);
     let violations = violations(story, verdict, lines.saturating_sub(for_table), screen);
     incidents(story, lines.saturating_sub(height(&violations, screen)), screen) + &violations
+}
+
+/// Formats the result of each guarantee. They take the place of the incidents.
+fn guarantees(verdict: &Judgement, screen: &Screen) -> String {
+    let names = verdict.guarantees.iter().map(|result| result.name.chars().count());
+    let width = names.max().unwrap_or_default();
+    let mut text = String::from("\n");
+    for GuaranteeResult { name, verdict, detail, .. } in &verdict.guarantees {
+        let head = format!(" {:8} {name:width$}  ", word(*verdict));
+        let row = wrapped(&format!("{head}{detail}"), head.chars().count(), 3, screen);
+        let (first, rest) = row.split_once('\n').unwrap_or_default();
+        text += &format!("{}\n{rest}", painted_rows(first, screen));
+    }
+    text
 }
 
 /// Counts the lines that a text takes on a screen that wraps it.
@@ -214,7 +233,8 @@ fn closing(
         |label, text: &str| wrapped(&labelled(label, text), LABEL_CHARS, remark_lines, screen);
     let mut text = format!("\n{}", wrapped(&totals(verdict), 0, 2, screen));
     text += &headline(verdict, remark_lines.max(2), screen);
-    text.extend(remarks(verdict).map(|(label, remark)| prose(label, &remark)));
+    let remarks = scope(info, verdict).into_iter().chain(remarks(verdict));
+    text.extend(remarks.map(|(label, remark)| prose(label, &remark)));
     // These are copied, so only the terminal may wrap them.
     let verbatim = [
         ("planted", info.and_then(|info| info.planted.clone())),

@@ -12,7 +12,7 @@ use faultline_base::sanitize;
 
 use super::{
     NO_FAULTS, blind_checks, cause, finding, had_no_faults, logs_command, nodes_of, reason,
-    remarks, seconds, skipped, span, word,
+    remarks, scope, seconds, skipped, span, word,
 };
 use crate::story::{IncidentRow, Story};
 
@@ -53,6 +53,9 @@ pub fn terminal(
     }
 
     text += &story(&Story::of(run_verdict, &nodes_of(info.as_ref(), directory)), screen);
+    if !run_verdict.guarantees.is_empty() {
+        let _ = writeln!(text, "\nGuarantees\n{}", guarantees(run_verdict, screen));
+    }
     if let Some(command) = logs_command(directory, run_verdict) {
         let _ = writeln!(text, "\nnext         {command}");
     }
@@ -149,6 +152,17 @@ fn checks(info: Option<&RunInfo>, run_verdict: &Judgement, screen: &Screen) -> S
     painted_rows(&table.trim_fmt(), screen)
 }
 
+fn guarantees(run_verdict: &Judgement, screen: &Screen) -> String {
+    let mut table = table(&["verdict", "guarantee", "details"], screen);
+    if let Some(names) = table.column_mut(1) {
+        names.set_constraint(ColumnConstraint::ContentWidth);
+    }
+    for result in &run_verdict.guarantees {
+        table.add_row([word(result.verdict), &result.name, &result.detail]);
+    }
+    painted_rows(&table.trim_fmt(), screen)
+}
+
 fn story(story: &Story<'_>, screen: &Screen) -> String {
     let mut text = String::new();
     if !story.incidents.is_empty() {
@@ -205,7 +219,7 @@ fn closing(
 ) -> String {
     let verdict = format!("{}  {}", word(run_verdict.verdict), reason(run_verdict));
     let mut text = format!("\n{}\n", painted_rows(&verdict, screen));
-    for (label, remark) in remarks(run_verdict) {
+    for (label, remark) in scope(info, run_verdict).into_iter().chain(remarks(run_verdict)) {
         let _ = writeln!(text, "{label:13}{remark}");
     }
     if let Some(info) = info {

@@ -41,11 +41,11 @@ pub(super) struct Events {
     pub(super) log_watches: LogWatches,
     /// The names that the current sequence has given, each with its node.
     pub(super) names: Vec<(String, String)>,
-    layout: Layout,
+    pub(super) layout: Layout,
     running: watch::Receiver<Vec<String>>,
     lost: watch::Receiver<Vec<String>>,
     starting: StartingNodes,
-    system: Arc<dyn System>,
+    pub(super) system: Arc<dyn System>,
     /// When clients began.
     start: Instant,
     /// How many operations had completed by then.

@@ -1,4 +1,5 @@
-//! What a rule waits for with `expect.recovers_between_rules`: the baseline, and equal digests.
+//! What a rule waits for with `expect.recovers_between_rules`: all nodes (`rejoin.rs`), the
+//! baseline, and equal digests.
 //!
 //! For example, one rule makes a replica diverge, and the restart in the next one would repair it.
 //! So no further rule begins, and the checks at the end of the run see the cluster as it is.
@@ -12,6 +13,7 @@ use faultline_base::recorder::Recorder;
 use faultline_systems::System;
 use tokio::time::sleep;
 
+use super::rejoin::Proof;
 use crate::clients::Steering;
 
 /// How long replicas may differ before the run ends. They get their full time after that.
@@ -28,6 +30,9 @@ pub(crate) struct FullRecovery {
     pub(crate) steering: Arc<Steering>,
     /// The nodes whose digests are compared.
     pub(crate) replicas: Vec<String>,
+    pub(crate) proof: Proof,
+    /// Whether the nodes must also be back after the last rule, because a guarantee says so.
+    pub(crate) follows_last_rule: bool,
 }
 
 /// Pauses the clients until it is dropped, which also happens if the faults end meanwhile.

@@ -22,6 +22,7 @@ use super::effect::Effect;
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
+use super::rejoin::Absent;
 use crate::clients::{Rest, Steering};
 
 /// So many acknowledged writes show that a cluster has recovered.
@@ -61,6 +62,35 @@ struct Start {
     unmatched: Option<String>,
     /// The events, which may hold a file operation until the faults are injected.
     arrivals: Vec<Arrival>,
+}
+
+/// What a cluster lacks for a recovery: the line that says so, and the node whose probe shows it.
+struct Lack {
+    line: FaultLine,
+    node: Option<String>,
+}
+
+impl Lack {
+    fn of_service() -> Self {
+        let line = FaultLine::default().missed("the healed cluster did not serve in time");
+        Self { line, node: None }
+    }
+
+    fn of_node(absent: Option<Absent>) -> Self {
+        match absent {
+            Some(Absent::Probed { node, response }) => {
+                let missed = format!("{node} did not rejoin in time ({response})");
+                Self { line: FaultLine::default().missed(&missed), node: Some(node) }
+            }
+            Some(Absent::Silent { node }) => Self::slow(&format!("{node} was slow to serve again")),
+            None => Self::slow("a node was slow to get ready"),
+        }
+    }
+
+    /// The cluster serves, but not yet as before.
+    fn slow(what: &str) -> Self {
+        Self { line: FaultLine::default().what(what), node: None }
+    }
 }
 
 impl OccurrenceTask {
@@ -110,24 +140,18 @@ impl OccurrenceTask {
 
     /// Runs the occurrence once the cluster has recovered. Returns whether the next one may run.
     pub(super) async fn run_after_recovery(
-        mut self,
+        &mut self,
         occurrence: Occurrence,
         wait: &RecoveryWait,
     ) -> bool {
         self.rule = occurrence.rule;
         let began = Instant::now();
-        let recovery = if occurrence.after_start {
-            Some(Ok(()))
-        } else if self.events.recorder.first_fault().is_none() {
-            // A system that fails without any fault still gets its first one.
-            Some(self.recovery(wait).await)
-        } else {
-            wait.has_violation.run_until_cancelled(self.recovery(wait)).await
-        };
-        let Some(recovery) = recovery else { return false };
-        if let Err(line) = recovery {
-            self.record(Note::NoRecovery, line.waited_ns(began.elapsed()));
+        if !occurrence.after_start && !self.has_recovered(wait, self.recovery(wait)).await {
             return false;
+        }
+        if wait.full.is_some() && !occurrence.after_start {
+            // The fault will report a node that still does not write.
+            let _ = timeout(wait.limit, self.events.targets_write(&occurrence)).await;
         }
         self.record(Note::RuleStarted, FaultLine::default().waited_ns(began.elapsed()));
         self.rounds(occurrence).await;
@@ -135,10 +159,52 @@ impl OccurrenceTask {
         !(wait.is_strict && self.has_stalled)
     }
 
+    /// Waits for the nodes after the last rule of a gate, as the next rule would.
+    pub(super) async fn await_last_return(&self, wait: &RecoveryWait) {
+        if wait.full.as_ref().is_some_and(|full| full.follows_last_rule) {
+            self.has_recovered(wait, self.service(wait)).await;
+        }
+    }
+
+    /// Waits for a recovery, and records it if that does not come.
+    async fn has_recovered(
+        &self,
+        wait: &RecoveryWait,
+        recovery: impl Future<Output = Result<(), Lack>>,
+    ) -> bool {
+        let began = Instant::now();
+        let result = if self.events.recorder.first_fault().is_none() {
+            // A system that fails without any fault still gets its first one.
+            Some(recovery.await)
+        } else {
+            wait.has_violation.run_until_cancelled(recovery).await
+        };
+        let Some(Err(Lack { line, node })) = result else { return result.is_some() };
+        let line = line.waited_ns(began.elapsed()).rule(self.rule as u64);
+        self.events.recorder.record(Line { node, ..Line::note(Note::NoRecovery, line) });
+        false
+    }
+
     /// Waits until the cluster has recovered, or says what it lacks.
-    async fn recovery(&self, wait: &RecoveryWait) -> Result<(), FaultLine> {
+    async fn recovery(&self, wait: &RecoveryWait) -> Result<(), Lack> {
+        let end = Instant::now() + wait.limit + Duration::from_nanos(EXTRA_WAIT);
+        self.service(wait).await?;
+        let Some(full) = &wait.full else { return Ok(()) };
+        let is_back = timeout_at(end, full.await_baseline()).await;
+        is_back.map_err(|_| Lack::slow("the healed cluster was slow to reach its baseline"))?;
+
+        let agree = full.replicas_agree().await;
+        if !agree {
+            return Err(Lack::slow("the replicas were slow to agree"));
+        }
+        Ok(())
+    }
+
+    /// Waits until the cluster accepts writes, and for a full recovery until all nodes are back.
+    async fn service(&self, wait: &RecoveryWait) -> Result<(), Lack> {
         let events = &self.events;
-        let end = Instant::now() + wait.limit;
+        let began = Instant::now();
+        let end = began + wait.limit;
         let serves = async {
             events.started(&Target::All, 0).await;
             if wait.is_strict {
@@ -146,19 +212,15 @@ impl OccurrenceTask {
             }
             events.wait(&Condition::Event(Trigger::Served(RECOVERED)), 0).await
         };
-        let line = FaultLine::default;
-        let has_served = timeout_at(end, serves).await;
-        has_served.map_err(|_| line().missed("the healed cluster did not serve in time"))?;
+        timeout_at(end, serves).await.map_err(|_| Lack::of_service())?;
 
-        let Some(full) = &wait.full else { return Ok(()) };
-        let end = end + Duration::from_nanos(EXTRA_WAIT);
-        let is_back = timeout_at(end, full.await_baseline()).await;
-        is_back.map_err(|_| line().what("the healed cluster was slow to reach its baseline"))?;
-
-        let agree = full.replicas_agree().await;
-        if !agree {
-            return Err(line().what("the replicas were slow to agree"));
-        }
+        // A node cannot return while another rule keeps it away.
+        let full = wait.full.as_ref().filter(|_| !events.recorder.has_active_fault());
+        let Some(full) = full else { return Ok(()) };
+        let mut absent = None;
+        let rejoined = timeout_at(end, events.rejoined(&full.proof, &mut absent)).await;
+        rejoined.map_err(|_| Lack::of_node(absent))?;
+        self.record(Note::Rejoined, FaultLine::default().waited_ns(began.elapsed()));
         Ok(())
     }
 

@@ -69,9 +69,13 @@ impl Scheduler {
         // The rules with `after` run one after the other, in a single task.
         if !chain.is_empty() {
             tasks.spawn(async move {
-                for (task, occurrence) in chain {
+                let mut chain = chain.into_iter().peekable();
+                while let Some((mut task, occurrence)) = chain.next() {
                     if !task.run_after_recovery(occurrence, &recovery).await {
                         break;
+                    }
+                    if chain.peek().is_none() {
+                        task.await_last_return(&recovery).await;
                     }
                 }
             });

@@ -6,8 +6,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::limits::{RECOVERY_LIMIT, recovery_wait};
+use super::readiness::leaders;
 use super::test_bed::TestBed;
-use crate::faults::{FullRecovery, RecoveryWait};
+use crate::faults::{FullRecovery, Proof, RecoveryWait};
 
 impl TestBed {
     /// Returns how a rule with `after` waits for the cluster to recover.
@@ -21,6 +22,8 @@ impl TestBed {
                 system: self.system.clone(),
                 steering: self.clients.steering.clone(),
                 replicas: replicas.cloned().collect(),
+                proof: proof_of_return(workload),
+                follows_last_rule: !workload.guarantees.is_empty(),
             })
         } else {
             None
@@ -55,5 +58,13 @@ impl TestBed {
             tokio::time::sleep(RECOVERY_LIMIT).await;
             faults_end.cancel();
         })))
+    }
+}
+
+fn proof_of_return(workload: &Workload) -> Proof {
+    match SystemFile::of(&workload.system) {
+        Some(file) if file.tells_rejoin() => Proof::Probe,
+        Some(_) => Proof::Service(leaders(workload)),
+        None => Proof::Readiness,
     }
 }

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use checker::timeline::demands::{ClientKind, Demands, ProgressOf};
 use checker::timeline::plan::{
-    Expectations, ProgressLimit, RUN_FORMAT, RuleExpectation, RunPlan, Skipped,
+    Expectations, GuaranteePlan, ProgressLimit, RUN_FORMAT, RuleExpectation, RunPlan, Skipped,
 };
 use faultline_base::run_directory::RunInfo;
 use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
-    self, Check, FaultRule, LatencyLimits, Progress, Routing, SystemSection, Workload,
+    self, Check, FaultRule, Guarantee, LatencyLimits, Progress, Routing, SystemSection, Workload,
 };
 use faultline_systems::maelstrom::program_path;
 use faultline_systems::system_file::file::SystemFile;
@@ -49,6 +49,7 @@ pub(super) fn describe(
         faultline: env!("CARGO_PKG_VERSION").to_string(),
         commit: options.commit.map(str::to_string),
         workload: workload.name.clone(),
+        system: system_name(&workload.system),
         seed,
         generator: Some(workload.clients.generator),
         command: options.command.clone(),
@@ -64,6 +65,14 @@ pub(super) fn describe(
         blind_checks: names(&workload.blind_checks()),
         coverage: BTreeSet::new(),
     })
+}
+
+fn system_name(system: &SystemSection) -> String {
+    match (SystemFile::of(system), &system.maelstrom) {
+        (Some(file), _) => file.name.clone(),
+        (None, Some(program)) => program.program.clone(),
+        (None, None) => "the reference node".into(),
+    }
 }
 
 /// Returns the programs that a system file names.
@@ -141,8 +150,18 @@ pub(super) fn plan(workload: &Workload, options: &Options) -> RunPlan {
             progress: progress_limit(workload, options),
             notices: required_detection_rates(workload),
         },
+        guarantees: workload.guarantees.iter().map(|it| guarantee_plan(workload, it)).collect(),
         options: check_options(workload),
         demands: demands(workload),
+    }
+}
+
+fn guarantee_plan(workload: &Workload, guarantee: &Guarantee) -> GuaranteePlan {
+    GuaranteePlan {
+        name: guarantee.name.clone(),
+        promise: guarantee.promise.clone(),
+        rules: workload.rules_of(guarantee).map(|rule| rule.number as u64).collect(),
+        obstacle: guarantee.not_played.clone().or_else(|| guarantee.weakness.clone()),
     }
 }
 
@@ -213,6 +232,7 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         reads: reads.map(String::from).collect(),
         routed: is_routed(workload),
         recovers_to: recovers_to.map(|fraction| fraction.0),
+        is_gate: !workload.guarantees.is_empty(),
         allowed_warnings,
         client: client_kind(workload),
     }

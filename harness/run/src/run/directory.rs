@@ -45,7 +45,7 @@ pub(super) async fn record_run(
         // Only a run that fails is held, so it is checked once before its nodes stop.
         deadline += hold::CHECK_LIMIT;
     }
-    let run = Run { workload, seed, options, directory: &directory, disks };
+    let run = Run { workload, seed, options, directory: &directory, disks, defers_setup: false };
     let phases = stops.unless_aborted(Box::pin(run.record(interrupt)));
     let recorded = match tokio::time::timeout(deadline, phases).await {
         Ok(recorded) => recorded,

@@ -136,6 +136,8 @@ struct Run<'a> {
     options: &'a Options,
     directory: &'a RunDirectory,
     disks: &'a OptionalDisks,
+    /// Whether the doctor runs the steps of `setup`.
+    defers_setup: bool,
 }
 
 impl Run<'_> {

@@ -103,6 +103,7 @@ impl Preparation<'_> {
     async fn run_nodes(&self, workload: &Workload, place: &RunDirectory) -> anyhow::Result<()> {
         let recorder = Arc::new(Recorder::create(&place.file("history.jsonl"))?);
         let run = Run {
+            defers_setup: false,
             workload,
             seed: SEED,
             options: self.options,

@@ -6,16 +6,16 @@ use faultline_base::console::{Screen, err, progress_bar};
 use faultline_base::sanitize;
 use indicatif::ProgressBar;
 
-/// The pause between plain lines if nothing changes.
-const PLAIN_PAUSE: Duration = Duration::from_secs(2);
+/// The pause between plain lines if nothing changes. CI ends a job that prints nothing for long.
+const PLAIN_PAUSE: Duration = Duration::from_secs(60);
 
 /// The state of a run at a moment.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshot {
     /// Time since the run began, as in the history.
     pub elapsed: Duration,
-    /// The earliest end of the run.
-    pub total: Duration,
+    /// The earliest end of the run, unless it ends with its last rule.
+    pub total: Option<Duration>,
     /// The phase of the run.
     pub phase: String,
     /// How far queues are drained, in words.
@@ -36,7 +36,7 @@ pub(crate) struct Snapshot {
 /// Shows progress on standard error.
 pub(crate) struct Progress {
     bar: Option<ProgressBar>,
-    /// When the last plain line was printed, and the phase, leader and faults that it showed.
+    /// When the last plain line was printed, and the phase and the faults that it showed.
     last: Option<(Duration, String)>,
 }
 
@@ -60,7 +60,7 @@ impl Progress {
     /// Whether to print a plain line: something changed, or enough time has passed. If so, it
     /// remembers the snapshot as printed.
     fn mark_if_due(&mut self, snapshot: &Snapshot) -> bool {
-        let state = format!("{} {:?} {:?}", snapshot.phase, snapshot.leader, snapshot.faults);
+        let state = format!("{} {:?}", snapshot.phase, snapshot.faults);
         let due = self.last.as_ref().is_none_or(|(shown, before)| {
             *before != state || snapshot.elapsed.saturating_sub(*shown) >= PLAIN_PAUSE
         });
@@ -94,7 +94,7 @@ fn fitting(snapshot: &Snapshot, width: usize) -> String {
 fn lines(snapshot: &Snapshot) -> [String; 3] {
     let Snapshot { elapsed, total, phase, operations, rate, ok, fail, info, leader, .. } = snapshot;
     let elapsed = elapsed.as_secs_f64();
-    let total = total.as_secs();
+    let total = total.map_or_else(String::new, |total| format!(" of {} s", total.as_secs()));
     let faults = &snapshot.faults;
     let phase = snapshot.draining.as_ref().unwrap_or(phase);
     let leader = leader.as_deref().unwrap_or("no leader");
@@ -102,10 +102,10 @@ fn lines(snapshot: &Snapshot) -> [String; 3] {
     let outcomes = format!("{ok} ok, {fail} fail, {info} info");
     [
         format!(
-            "{elapsed:5.1} s of {total} s  {phase:<11}  {operations} operations ({rate:.0}/s; {outcomes})  {leader}  {faults}"
+            "{elapsed:5.1} s{total}  {phase:<11}  {operations} operations ({rate:.0}/s; {outcomes})  {leader}  {faults}"
         ),
-        format!("{elapsed:.1} of {total} s  {phase}  {rate:.0}/s, {outcomes}  {leader}  {faults}"),
-        format!("{elapsed:.0}/{total} s  {rate:.0}/s  {leader}  {faults}"),
+        format!("{elapsed:.1} s{total}  {phase}  {rate:.0}/s, {outcomes}  {leader}  {faults}"),
+        format!("{elapsed:.0} s  {rate:.0}/s  {leader}  {faults}"),
     ]
     .map(|text| sanitize::line(&text))
 }
@@ -117,7 +117,7 @@ mod tests {
     fn snapshot() -> Snapshot {
         Snapshot {
             elapsed: Duration::ZERO,
-            total: Duration::from_secs(15),
+            total: Some(Duration::from_secs(15)),
             phase: "drive".into(),
             draining: None,
             operations: 10,
@@ -148,9 +148,9 @@ mod tests {
         assert!(!progress.mark_if_due(&now));
         now.faults = vec!["isolate leader n2".into()];
         assert!(progress.mark_if_due(&now));
-        now.elapsed = Duration::from_secs(1);
+        now.elapsed = PLAIN_PAUSE / 2;
         assert!(!progress.mark_if_due(&now));
-        now.elapsed = Duration::from_secs(2);
+        now.elapsed = PLAIN_PAUSE;
         assert!(progress.mark_if_due(&now));
         assert!(lines(&now)[0].contains(
             "10 operations (100/s; 8 ok, 1 fail, 1 info)  leader n2 (term 4)  isolate leader n2"

@@ -82,12 +82,12 @@ impl TestBed {
         recorder: &Arc<Recorder>,
         stop: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        let Run { workload, seed, options, directory, disks: optional_disks } = *run;
+        let Run { workload, seed, options, directory, disks: optional_disks, .. } = *run;
         phase(recorder, "settle");
         let names = workload.system.node_names();
 
         // The links come first, because they decide at which addresses nodes reach each other.
-        let surroundings = Surroundings::open(workload, seed, options, directory, recorder)?;
+        let surroundings = Surroundings::open(run, recorder)?;
         let Surroundings { system, links, platform } = surroundings;
         let spawner =
             if let Platform::Machine(spawner) = &platform { Some(spawner.clone()) } else { None };
@@ -175,7 +175,8 @@ impl TestBed {
         let observer = self.observer.clone();
         let drain = self.clients.drain_progress.clone();
         let actions = self.injector.actions();
-        let total = workload.duration;
+        let ends_with_rules = workload.faults.iter().any(|rule| rule.when.is_chained());
+        let duration = (!ends_with_rules).then_some(workload.duration);
         AbortOnDropHandle::new(tokio::spawn(async move {
             let mut progress = Progress::new();
             let began = recorder.now();
@@ -183,7 +184,8 @@ impl TestBed {
             loop {
                 let faults = actions.borrow().iter().map(|it| it.action.clone()).collect();
                 let draining = drain.lock().expect("no client panics").words();
-                let now = snapshot(&recorder, &observer, began + total, faults, &mut last);
+                let total = duration.map(|duration| began + duration);
+                let now = snapshot(&recorder, &observer, total, faults, &mut last);
                 progress.update(&Snapshot { draining, ..now });
                 tokio::time::sleep(PROGRESS_PAUSE).await;
             }
@@ -273,13 +275,8 @@ struct Surroundings {
 }
 
 impl Surroundings {
-    fn open(
-        workload: &Workload,
-        seed: u64,
-        options: &Options,
-        directory: &RunDirectory,
-        recorder: &Arc<Recorder>,
-    ) -> anyhow::Result<Self> {
+    fn open(run: &Run<'_>, recorder: &Arc<Recorder>) -> anyhow::Result<Self> {
+        let Run { workload, seed, options, directory, defers_setup, .. } = *run;
         if options.simulated {
             return Self::simulated(workload, seed, options, directory, recorder);
         }
@@ -320,6 +317,7 @@ impl Surroundings {
             recorder,
             spawner: &spawner,
             is_prepared,
+            defers_setup,
         };
         let system: Arc<dyn System> = match (SystemFile::of(&workload.system), maelstrom) {
             (Some(file), _) => Arc::new(SystemFromFile::open(&setup, file, &*links)?),
@@ -490,7 +488,7 @@ struct Sample {
 fn snapshot(
     recorder: &Recorder,
     observer: &Observer,
-    planned_end: Duration,
+    planned_end: Option<Duration>,
     faults: Vec<String>,
     last: &mut Sample,
 ) -> Snapshot {
@@ -506,7 +504,8 @@ fn snapshot(
     *last = Sample { time: elapsed, operations };
 
     // Healing and the final reads take as long as they need.
-    let total = Duration::from_secs_f64(planned_end.max(elapsed).as_secs_f64().ceil());
+    let total =
+        planned_end.map(|end| Duration::from_secs_f64(end.max(elapsed).as_secs_f64().ceil()));
     let describe = |newest: Leader| match observer.shard_leaders() {
         Some(all) => format!("leaders {}", all.join(", ")),
         None => newest.to_string(),

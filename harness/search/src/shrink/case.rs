@@ -20,7 +20,7 @@ const FIRST_KEYS: [&str; 25] = [
     "times", "for", "until", "next", "all_of",
 ];
 /// Keys that only matter to the first run, or that the command line decides.
-const NOT_KEPT: [&str; 4] = ["name", "seed", "runs", "reproduces"];
+const NOT_KEPT: [&str; 5] = ["name", "seed", "runs", "reproduces", "only"];
 
 /// A valid workload that can be taken apart.
 #[derive(Clone, Debug)]
@@ -46,7 +46,8 @@ impl Case {
         Ok(Self::new(file)?.with_explicit_sizes())
     }
 
-    pub(super) fn new(file: Value) -> Result<Self, Diagnostics> {
+    pub(super) fn new(mut file: Value) -> Result<Self, Diagnostics> {
+        drop_unused_guarantees(&mut file);
         let workload = check_text(Path::new(NO_FILE), &text(&file))?;
         Ok(Self { file, workload })
     }
@@ -113,6 +114,18 @@ impl Case {
     /// Returns the text of the workload file.
     pub fn text(&self) -> String {
         text(&self.file)
+    }
+}
+
+/// Keeps only the guarantees that still have rules. The others would make every run unknown.
+fn drop_unused_guarantees(file: &mut Value) {
+    let rules = file["faults"].as_array().into_iter().flatten();
+    let used = Vec::from_iter(rules.map(|rule| rule["guarantee"].clone()));
+    let Some(fields) = file.as_object_mut() else { return };
+    let Some(Value::Array(mut guarantees)) = fields.remove("guarantees") else { return };
+    guarantees.retain(|guarantee| used.contains(&guarantee["name"]));
+    if !guarantees.is_empty() {
+        fields.insert("guarantees".into(), guarantees.into());
     }
 }
 

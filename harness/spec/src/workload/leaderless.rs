@@ -1,14 +1,15 @@
-//! Adapts a swarm workload to a system without a leader.
+//! Adapts swarm workloads and guarantees to a system without a known leader.
 //!
-//! A swarm workload is written for any system. Where all nodes are equal, a fault that is aimed at
-//! the leader or a follower hits any node, so that no rule is lost. Other workloads test a certain
-//! scenario, and are refused instead.
+//! They are written for any system. Where all nodes are equal, a fault that is aimed at the leader
+//! or a follower hits any node, so that no rule is lost. Other workloads test a certain scenario,
+//! and are refused instead.
 
 use serde_json::Value;
 
 use super::fault::Fault;
-use super::rule::When;
+use super::rule::{FaultRule, When};
 use super::shape::Workload;
+use super::target::Target;
 use super::trigger::Trigger;
 
 /// So many operations stand for an election: one every few seconds.
@@ -42,6 +43,38 @@ impl Workload {
             self.adapted.push(format!("an election meant {OPERATIONS} operations"));
         }
     }
+
+    /// Aims the rules of guarantees at any node. Each guarantee that this changes gets `weakness`.
+    pub fn aim_guarantees_at_any_node(&mut self, weakness: Option<&str>) {
+        for guarantee in &mut self.guarantees {
+            for rule in &mut self.faults {
+                if rule.guarantee.as_ref() == Some(&guarantee.name) && aim_at_any_node(rule) {
+                    guarantee.weakness = weakness.map(String::from);
+                }
+            }
+        }
+    }
+}
+
+/// Returns whether the rule has changed.
+fn aim_at_any_node(rule: &mut FaultRule) -> bool {
+    let before = rule.clone();
+    for step in &mut rule.steps {
+        for target in step.names.values_mut() {
+            if matches!(target, Target::Leader | Target::Follower) {
+                *target = Target::Any;
+            }
+        }
+        for weighted in &mut step.faults {
+            if let Fault::Partition(partition) = &mut weighted.fault {
+                partition.follow = false;
+            }
+            if let Some(fault) = on_any_node(&weighted.fault) {
+                weighted.fault = fault;
+            }
+        }
+    }
+    *rule != before
 }
 
 /// Returns the fault with other targets. None if it needs no leader, or cannot do without one.

@@ -3,8 +3,8 @@
 //! `shape.rs` defines the top level; `system.rs`, `maelstrom.rs`, `limits.rs`, `clients.rs`,
 //! `expect.rs` and `kind/work.rs` define its sections. `rule.rs`, `step.rs` and `trigger.rs`
 //! define when faults happen, `target.rs` to which nodes, and `fault/` has a file for each kind of
-//! fault. `syntax.rs` has the short forms. `faultline_systems::load` reads a workload with its
-//! system file, and validates them together.
+//! fault. `syntax.rs` has the short forms, and `gate.rs` turns each `guarantee.rs` into rules.
+//! `faultline_systems::load` reads a workload with its system file, and validates them together.
 
 mod clients;
 #[doc(hidden)]
@@ -12,6 +12,8 @@ pub mod examples;
 mod expect;
 pub mod fault;
 mod file_pattern;
+mod gate;
+mod guarantee;
 mod layout;
 mod leaderless;
 mod limits;
@@ -33,6 +35,8 @@ pub use self::clients::{Routing, latest_generator};
 pub use self::expect::{GapMax, LatencyLimits, Progress, Staleness};
 pub use self::fault::*;
 pub use self::file_pattern::FilePattern;
+pub use self::gate::GateSyntax;
+pub use self::guarantee::{DEFAULT_WAIT, Guarantee};
 pub(crate) use self::layout::votes;
 pub use self::layout::{Layout, ROLE_NODES_MAX, Role, VOTERS_MAX};
 pub use self::limits::NodeLimits;
@@ -44,7 +48,7 @@ pub use self::selection::Selection;
 pub use self::shape::{Budget, Expectations, Floors, Source, Workload};
 pub(crate) use self::step::Weighted;
 pub use self::step::{Choice, Lasts, RuleStep};
-pub use self::syntax::{WorkloadSyntax, allow_short_forms, is_file};
+pub use self::syntax::{WorkloadSyntax, allow_short_forms, allow_short_rules, is_file};
 pub use self::system::{LinkKind, ReadPath, SystemFacts, SystemKind, SystemSection};
 pub use self::target::{NODES_MAX, Part, Target, is_node_name};
 pub use self::trigger::{

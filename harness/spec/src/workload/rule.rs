@@ -26,6 +26,8 @@ pub struct FaultRule {
     pub steps: Vec<RuleStep>,
     /// Whether the rule is written as a `sequence`.
     pub in_sequence: bool,
+    /// The name of the guarantee that it tests, if any.
+    pub guarantee: Option<String>,
 }
 
 /// When a rule runs. Times count from the start of clients and faults.
@@ -79,14 +81,27 @@ pub(crate) struct RawRule {
     /// Runs several steps, one after the other.
     #[schemars(with = "Option<Vec<RawStep>>")]
     sequence: Option<Vec<RuleStep>>,
+    /// The name of the guarantee that the rule tests. The workload that a run stores has this key.
+    guarantee: Option<String>,
 }
 
 impl TryFrom<RawRule> for FaultRule {
     type Error = &'static str;
 
     fn try_from(written: RawRule) -> Result<Self, Self::Error> {
-        let RawRule { every, at, on, after, times, r#for, until, one_of, all_of, sequence } =
-            written;
+        let RawRule {
+            every,
+            at,
+            on,
+            after,
+            times,
+            r#for,
+            until,
+            one_of,
+            all_of,
+            sequence,
+            guarantee,
+        } = written;
         let times_max = times.map_or(1, |Times(times)| times);
         let when = match (every, at, on, after) {
             (Some(Time(period)), None, None, None) => When::Every(period),
@@ -112,7 +127,7 @@ impl TryFrom<RawRule> for FaultRule {
             _ => return Err("a rule has a fault, or one of `one_of`, `all_of` and `sequence`"),
         };
         // The parser of the list of rules fills in the number.
-        Ok(Self { number: 0, when, steps, in_sequence })
+        Ok(Self { number: 0, when, steps, in_sequence, guarantee })
     }
 }
 

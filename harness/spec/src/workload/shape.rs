@@ -15,6 +15,7 @@ use serde::{Deserialize, Deserializer};
 use super::clients::{Clients, Routing};
 use super::expect::{Copies, GapMax, LatencyLimits, Progress, Staleness, WarningName};
 use super::fault::Fault;
+use super::guarantee::Guarantee;
 use super::rule::{FaultRule, RawRule};
 use super::selection::Selection;
 use super::system::{LinkKind, SystemSection};
@@ -40,9 +41,15 @@ pub struct Workload {
     pub clients: Clients,
     /// The objects and the operations on them.
     pub workload: Work,
-    /// How long clients and faults run.
+    /// How long clients and faults run. A gate needs none, because it ends with its last rule.
     #[serde(with = "units::DurationText")]
     pub duration: Duration,
+    /// What the system promises: names of built-in guarantees (`faultline list guarantees`), or
+    /// files. Each is tested by its own rules, after those of `faults`, and gets its own result.
+    #[serde(default)]
+    pub guarantees: Vec<Guarantee>,
+    /// The names of the guarantees to test, as `--only` sets them; default all.
+    pub only: Option<Vec<String>>,
     /// The fault rules: a list, or `none` for a run without faults. Without the key there are none.
     #[serde(default, deserialize_with = "fault_rules")]
     #[schemars(with = "RulesOrNone")]
@@ -329,8 +336,9 @@ pub struct Expectations {
     /// fault.
     #[serde(default)]
     pub recovers_to: Option<units::Share>,
-    /// Whether a rule with `after: recovery` also waits until the system serves as before, and
-    /// until the digests of all nodes agree. Clients pause while digests are compared.
+    /// Whether a rule with `after: recovery` also waits until every node is back, the system
+    /// serves as before, and all digests agree. Clients pause while digests are compared. The
+    /// default is true with `guarantees`.
     #[serde(default)]
     pub recovers_between_rules: bool,
     /// The warnings that do not make a run of this workload unknown, as in `[low-rate]`.

@@ -8,7 +8,7 @@ mod schema;
 
 use serde_yaml::Value;
 
-pub use self::schema::allow_short_forms;
+pub use self::schema::{allow_short_forms, allow_short_rules};
 use super::{Fault, fault_schema};
 use crate::yaml::{DRAW, Examples, Problem, Segment, Syntax, Tree, entry, in_line};
 
@@ -26,6 +26,8 @@ pub struct WorkloadSyntax(Part);
 impl WorkloadSyntax {
     /// A whole workload.
     pub const FILE: Self = Self(Part::File);
+    /// The file of a guarantee.
+    pub const GUARANTEE: Self = Self(Part::Guarantee);
     /// A single fault, as a command requests it.
     pub const FAULT: Self = Self(Part::Fault);
 }
@@ -70,6 +72,8 @@ enum Part {
     System,
     /// The section `workload`.
     Work,
+    Guarantees,
+    Guarantee,
     /// The rules of `faults`, or the steps of a `sequence`.
     Rules,
     /// A rule or a step.
@@ -123,7 +127,8 @@ impl Part {
     /// Returns the key that a value belongs to, if it stands in place of this part's mapping.
     fn main_key(self, value: &Value) -> Option<&'static str> {
         match (self, value) {
-            (Self::System, Value::String(name)) if is_file(name) => Some("file"),
+            (Self::System | Self::Guarantee, Value::String(name)) if is_file(name) => Some("file"),
+            (Self::Guarantee, Value::String(_)) => Some("name"),
             (Self::Work, Value::String(name)) if is_file(name) => Some("object"),
             (Self::System | Self::Work, Value::String(_)) => Some("kind"),
             (Self::Parameters(kind), Value::String(_) | Value::Sequence(_)) => {
@@ -141,6 +146,7 @@ impl Part {
     fn child(self, segment: &Segment) -> Option<Self> {
         let key = match (self, segment) {
             (Self::Rules, Segment::Index(_)) => return Some(Self::Rule),
+            (Self::Guarantees, Segment::Index(_)) => return Some(Self::Guarantee),
             (Self::Faults, Segment::Index(_)) => return Some(Self::Fault),
             (_, Segment::Index(_)) => return None,
             (_, Segment::Key(key)) => key.as_str(),
@@ -148,7 +154,10 @@ impl Part {
         match (self, key) {
             (Self::File, "system") => Some(Self::System),
             (Self::File, "workload") => Some(Self::Work),
-            (Self::File, "faults") | (Self::Rule, "sequence") => Some(Self::Rules),
+            (Self::File, "guarantees") => Some(Self::Guarantees),
+            (Self::File | Self::Guarantee, "faults") | (Self::Rule, "sequence") => {
+                Some(Self::Rules)
+            }
             (Self::Rule, _) if FAULT_LISTS.contains(&key) => Some(Self::Faults),
             (Self::Fault, _) => fault_kind(key).map(Self::Parameters),
             _ => None,

@@ -12,6 +12,7 @@ pub enum FileKind {
     Audit,
     Campaign,
     Object,
+    Guarantee,
 }
 
 impl FileKind {
@@ -23,6 +24,7 @@ impl FileKind {
             Self::Audit => &["bugs", "generic", "harness", "expect"],
             Self::Campaign => &["workloads", "seeds", "programs", "set"],
             Self::Object => &["operations", "state", "consistency"],
+            Self::Guarantee => &["promise", "min_nodes"],
         }
     }
 

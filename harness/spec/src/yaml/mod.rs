@@ -38,7 +38,7 @@ pub(crate) use self::spans::Problem;
 pub use self::spans::{Node, Place, Segment};
 use self::syntax::Plain;
 pub use self::syntax::Syntax;
-pub(crate) use self::tree::{Tree, entry};
+pub(crate) use self::tree::{Branch, Tree, entry};
 use crate::shipped;
 
 /// The maximum size of a file. The copy in a run directory, which has the settings in it, is longer
@@ -195,6 +195,7 @@ fn parse_and_edit<T: DeserializeOwned>(
         setting.apply(syntax, index + 1, &mut file, &mut map).map_err(malformed)?;
         syntax.expand(Tree::new(&mut file, &mut map)).map_err(malformed)?;
     }
+    let is_completed = syntax.complete(Tree::new(&mut file, &mut map)).map_err(malformed)?;
     let drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
 
     let mut has_secret = false;
@@ -203,7 +204,7 @@ fn parse_and_edit<T: DeserializeOwned>(
         // Also if it is only in a comment, which the new text lacks.
         has_secret = has_concealed || has_declared(text);
     }
-    let is_unchanged = settings.is_empty() && drawn.is_empty() && !has_secret;
+    let is_unchanged = settings.is_empty() && drawn.is_empty() && !has_secret && !is_completed;
     let text = if is_unchanged {
         text.to_string()
     } else {

@@ -53,6 +53,14 @@ impl Setting {
         Self { flag: "--duration", text: text.into(), path, value: text.into(), node }
     }
 
+    /// Returns the setting of `--only fails-over,survives-crash`.
+    pub fn only(text: &str) -> Self {
+        let place = Place::in_file(1, 1);
+        let value = Value::from_iter(text.split(','));
+        let node = Node::shaped_like(&value, place);
+        Self { flag: "--only", text: text.into(), path: vec![("only".into(), place)], value, node }
+    }
+
     /// Returns the flag and its text.
     pub fn flag(&self) -> (&'static str, &str) {
         (self.flag, &self.text)

@@ -2,6 +2,7 @@
 //! because deserialised values do not keep their position.
 
 use granit_parser::{Event, Parser, Span};
+use serde_yaml::Value;
 
 /// A position in the file, or in a setting of the command line. All numbers count from 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -140,6 +141,29 @@ impl Node {
     /// Returns a single value.
     pub(super) fn scalar(place: Place) -> Self {
         Self { place, content: Content::Scalar }
+    }
+
+    pub(super) fn list(items: Vec<Self>, place: Place) -> Self {
+        Self { place, content: Content::Sequence(items) }
+    }
+
+    /// Returns the nodes of a value that is not in the file, all at one position.
+    pub(super) fn shaped_like(value: &Value, place: Place) -> Self {
+        let content = match value {
+            Value::Sequence(items) => {
+                Content::Sequence(items.iter().map(|it| Self::shaped_like(it, place)).collect())
+            }
+            Value::Mapping(fields) => {
+                let mut entries = Vec::new();
+                for (key, value) in fields {
+                    let key = key.as_str().unwrap_or_default().into();
+                    entries.push((key, place, Self::shaped_like(value, place)));
+                }
+                Content::Mapping(entries)
+            }
+            _ => Content::Scalar,
+        };
+        Self { place, content }
     }
 
     pub(super) fn is_scalar(&self) -> bool {

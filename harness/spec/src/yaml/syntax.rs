@@ -12,6 +12,12 @@ pub trait Syntax {
         Ok(())
     }
 
+    /// Adds what the file leaves out, after the command line has set its values. Returns whether
+    /// the file has changed.
+    fn complete(&self, _file: Tree<'_>) -> Result<bool, Problem> {
+        Ok(false)
+    }
+
     /// Returns what a short form leaves out on the path from a value in the long form to a key.
     fn omitted_key(&self, _value: &Value, _key: &str) -> Option<&'static str> {
         None

@@ -11,6 +11,22 @@ pub struct Tree<'a> {
     node: &'a mut Node,
 }
 
+/// A value that was taken out of a file.
+pub(crate) struct Branch {
+    value: Value,
+    node: Node,
+}
+
+impl Branch {
+    pub(crate) fn value(&self) -> &Value {
+        &self.value
+    }
+
+    pub(crate) fn tree(&mut self) -> Tree<'_> {
+        Tree::new(&mut self.value, &mut self.node)
+    }
+}
+
 impl<'a> Tree<'a> {
     pub(super) fn new(value: &'a mut Value, node: &'a mut Node) -> Self {
         Self { value, node }
@@ -46,8 +62,66 @@ impl<'a> Tree<'a> {
         self.node.move_under(key, outer);
     }
 
+    /// Sets a key of a mapping. The new value has the position of the mapping.
+    pub(crate) fn set(&mut self, key: &str, value: Value) {
+        let node = Node::shaped_like(&value, self.node.place);
+        self.insert(key, Branch { value, node });
+    }
+
+    /// Sets a key of a mapping, unless it has a value.
+    pub(crate) fn set_default(&mut self, key: &str, value: Value) {
+        if self.value[key].is_null() {
+            self.set(key, value);
+        }
+    }
+
+    /// Sets a key of a mapping to a list of values, which keep their positions.
+    pub(crate) fn set_list(&mut self, key: &str, items: Vec<Branch>) {
+        let (values, nodes) = items.into_iter().map(|item| (item.value, item.node)).unzip();
+        let node = Node::list(nodes, self.place_of(key));
+        self.insert(key, Branch { value: Value::Sequence(values), node });
+    }
+
+    fn insert(&mut self, key: &str, branch: Branch) {
+        let Some(mapping) = self.value.as_mapping_mut() else { return };
+        mapping.insert(key.into(), branch.value);
+        if let Some(node) = self.node.enter(&key.into(), self.node.place) {
+            *node = branch.node;
+        }
+    }
+
+    /// Removes a key of a mapping if it has a list, and returns the items.
+    pub(crate) fn take_list(&mut self, key: &str) -> Vec<Branch> {
+        let Some(values) = self.value[key].as_sequence().cloned() else { return Vec::new() };
+        let mut items = Vec::new();
+        for (index, value) in values.into_iter().enumerate() {
+            items.push(Branch { value, node: self.node.at(&[key.into(), index.into()]).clone() });
+        }
+        self.remove(key);
+        items
+    }
+
+    pub(crate) fn remove(&mut self, key: &str) {
+        if let Some(mapping) = self.value.as_mapping_mut() {
+            mapping.shift_remove(key);
+        }
+    }
+
+    pub(crate) fn reborrow(&mut self) -> Tree<'_> {
+        Tree::new(self.value, self.node)
+    }
+
     pub(crate) fn value(&self) -> &Value {
         self.value
+    }
+
+    pub(crate) fn place(&self) -> Place {
+        self.node.place
+    }
+
+    /// Returns the position of the value of a key.
+    pub(crate) fn place_of_value(&self, key: &str) -> Place {
+        self.node.at(&[key.into()]).place
     }
 
     /// Returns the keys of a mapping, or the indexes of a list.

@@ -36,6 +36,9 @@ pub(super) struct NewArguments {
     /// The port at which they connect [default: 6379 for redis, 5432 for postgres]
     #[arg(long, requires = "client", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
+    /// No node of that server's cluster leads, so faults hit any node
+    #[arg(long, requires = "client")]
+    no_leader: bool,
     /// Write a system file for the services of this Compose file, instead of a workload
     /// (docs/compose.md); repeat it for override files
     #[arg(
@@ -64,9 +67,8 @@ pub(super) struct NewArguments {
     /// each fault waits for the recovery from the last]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     duration: Option<Duration>,
-    /// The faults (`faultline list faults`), separated by commas; none for a run without any
-    /// [default: partition,kill,pause; without --duration also restart,packets,disk,power_loss,
-    /// where they work]
+    /// Write rules with these faults (`faultline list faults`) instead of guarantees, separated by
+    /// commas; none for a run without any [default with --duration: partition,kill,pause]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     faults: Option<Vec<String>>,
     #[command(flatten)]

@@ -45,6 +45,7 @@ pub(super) fn from_command(arguments: &NewArguments, protocol: Protocol) -> Exit
         kind: object_kind(arguments.kind.as_deref())?,
         nodes: arguments.nodes,
         is_cluster: nodes > 1,
+        has_no_leader: arguments.no_leader,
         origin: &origin(&system_path),
     };
 
@@ -70,6 +71,13 @@ pub(super) fn from_command(arguments: &NewArguments, protocol: Protocol) -> Exit
     out!("  faultline run {} --seed 1", quoted(&workload));
     if arguments.nodes.is_none() && !has_peers {
         err!("the command lists no peers, so the gate tests one node; --nodes 3 tests a cluster");
+    }
+    if draft.lacks_leader_probe() {
+        err!(
+            "the gate cannot pass until {} says which node leads: fill in `leader`, or write \
+             `leader: none`",
+            quoted(&system_path)
+        );
     }
     for (typed, written) in command[1..].iter().zip(draft.arguments()) {
         explain_argument(typed, &written);

@@ -1,14 +1,14 @@
 //! Writes a new workload. On a terminal, what the arguments leave open is asked for.
 
-use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::path::Path;
 use std::time::Duration;
 
 use checker::verdict::ExitCode;
-use dialoguer::{Input, MultiSelect, Select};
+use dialoguer::{Input, Select};
 use faultline_base::console::err;
 use faultline_results::reference::{Entry, Group};
+use faultline_spec::workload::Fault;
 use faultline_systems::load::{self, Draft, GateStep};
 use faultline_systems::system_file::file::SystemFile;
 
@@ -35,13 +35,18 @@ pub(super) struct Choices<'a> {
 
 pub(super) fn write_workload(file: &Path, choices: &Choices<'_>) -> Result<(), ExitCode> {
     let mut draft = choices.draft(file).map_err(usage)?;
-    draft.steps = choices.steps(&draft, file).map_err(usage)?;
+    if choices.wants_gate(&draft) {
+        draft.guarantees = guarantees(&draft, file);
+    } else {
+        draft.steps = choices.steps(&draft, file);
+    }
     let text = draft.text();
     let weakness = load::check_text(file, &text).map_err(diagnosed)?.weakness();
     write(file, &text)?;
     if let Some(weakness) = weakness {
         err!("this workload would detect few bugs: {weakness}");
     }
+    choices.name_missing_faults(&draft);
     Ok(())
 }
 
@@ -70,73 +75,57 @@ impl<'a> Choices<'a> {
             None => Some(self.number("Nodes", default_nodes(file.as_ref()))?),
             Some(nodes) => Some(nodes),
         };
-        let kind = default_kind(file.as_ref());
-        let kind = self.name(self.kind, "Kind of object", Group::Objects, kind)?;
+        let draft = Draft::of_system(&system, file, nodes);
+        let kind = self.name(self.kind, "Kind of object", Group::Objects, &draft.kind)?;
         let rate = match self.rate {
             Some(rate) => rate.into(),
             None => format!("{}/s", self.number("Operations per second", 200)?),
         };
-        let Self { duration, avoids_cas, .. } = *self;
-        Ok(Draft { system, file, nodes, kind, rate, duration, steps: Vec::new(), avoids_cas })
+        Ok(Draft { kind, rate, duration: self.duration, avoids_cas: self.avoids_cas, ..draft })
+    }
+
+    /// An existing cluster has only the faults of its hooks, which seldom make a whole guarantee.
+    fn wants_gate(&self, draft: &Draft) -> bool {
+        let is_existing = draft.file.as_ref().is_some_and(SystemFile::is_existing_cluster);
+        self.faults.is_none() && !is_timed(draft) && !is_existing
     }
 
     /// Returns the rules for the chosen faults. Each of these faults is in at least one.
-    fn steps(&self, draft: &Draft, workload: &Path) -> Result<Vec<GateStep>, dialoguer::Error> {
+    fn steps(&self, draft: &Draft, workload: &Path) -> Vec<GateStep> {
         let mut steps = GateStep::all(draft.topology());
-        steps.retain(|step| is_supported(step, draft, workload));
-        let kinds = match self.faults {
-            Some(kinds) => kinds.to_vec(),
-            None if self.is_interactive => choose_faults(&self.usual_faults(draft, &steps))?,
-            None => self.usual_faults(draft, &steps),
-        };
-        steps.retain(|step| step.kinds.iter().all(|kind| kinds.contains(kind)));
-        // `--faults disk` asks for the errors of its example, which a slow disk does not test.
-        steps.retain(|step| self.faults.is_none() || step.kinds != ["disk"]);
-
+        steps.retain(|step| {
+            is_valid(&Draft { steps: vec![step.clone()], ..draft.clone() }, workload)
+        });
         // A rule with fixed times has a single fault.
-        let is_timed = Draft { steps: steps.clone(), ..draft.clone() }.has_fixed_times();
-        steps.retain(|step| !is_timed || step.has_single_fault());
+        steps.retain(|step| !is_timed(draft) || step.has_single_fault());
+        let Some(kinds) = self.faults else {
+            steps.retain(|step| !is_timed(draft) || TIMED_FAULTS.contains(&&*step.kinds[0]));
+            return steps;
+        };
+
+        // `--faults disk` asks for the errors of its example, which a slow disk does not test.
+        steps.retain(|step| step.kinds.iter().all(|it| kinds.contains(it) && it != "disk"));
         for kind in kinds.iter().filter(|kind| *kind != "none") {
             if !steps.iter().any(|step| step.kinds.contains(kind)) {
                 steps.push(GateStep::of_example(kind, &example(kind)));
             }
         }
-        Ok(steps)
+        steps
     }
 
-    /// Lists the faults of the steps that this machine can inject, and says which it cannot.
-    fn usual_faults(&self, draft: &Draft, steps: &[GateStep]) -> Vec<String> {
-        let all = steps.iter().flat_map(|step| &step.kinds).map(String::as_str);
-        let mut kinds = Vec::from_iter(all);
-        kinds.sort_unstable();
-        kinds.dedup();
-        if draft.duration.is_some() || draft.kind == "commands" {
-            kinds.retain(|kind| TIMED_FAULTS.contains(kind));
-        }
-        let unavailable = self.unavailable(&kinds, draft.file.as_ref());
-        for (kind, why) in &unavailable {
-            err!("the workload has no `{kind}`, because {why}");
-        }
-        kinds.retain(|kind| !unavailable.contains_key(*kind));
-        kinds.into_iter().map(String::from).collect()
-    }
-
-    fn unavailable(&self, kinds: &[&str], file: Option<&SystemFile>) -> BTreeMap<String, String> {
+    /// The file is the same on every machine, so it may have faults that this one lacks.
+    fn name_missing_faults(&self, draft: &Draft) {
+        let file = draft.file.as_ref();
         if file.is_some_and(SystemFile::is_existing_cluster) {
-            return BTreeMap::new();
+            return;
         }
-        let mut unavailable = unavailable_faults(kinds, file, &std::env::temp_dir(), self.assumed);
-        if let Some(file) = file
-            && !self.assumed.has_switch()
-        {
-            // Without the switch, a proxy can still cut the connections to the ports of the file.
-            let needs_switch =
-                |kind: &str| kind == "packets" || (kind == "partition" && file.ports().is_empty());
-            let why = "this machine allows no network namespaces (see `faultline doctor`)";
-            let kinds = kinds.iter().filter(|kind| needs_switch(kind));
-            unavailable.extend(kinds.map(|kind| (kind.to_string(), why.into())));
+        let kinds = Vec::from_iter(Fault::KINDS.into_iter().filter(|kind| draft.has_fault(kind)));
+        for (kind, why) in unavailable_faults(&kinds, file, &std::env::temp_dir(), self.assumed) {
+            err!("`{kind}` cannot be tested here, so the workload will not pass: {why}");
         }
-        unavailable
+        if file.is_some() && !self.assumed.has_switch() {
+            err!("this machine allows no network namespaces, which most partitions need");
+        }
     }
 
     fn number(&self, question: &str, default: u32) -> Result<u32, dialoguer::Error> {
@@ -163,10 +152,19 @@ impl<'a> Choices<'a> {
     }
 }
 
-/// Whether the system has what a step needs. An existing cluster has only the faults of its hooks.
-fn is_supported(step: &GateStep, draft: &Draft, workload: &Path) -> bool {
-    let alone = Draft { steps: vec![step.clone()], duration: None, ..draft.clone() };
-    load::check_text(workload, &alone.text()).is_ok()
+fn is_timed(draft: &Draft) -> bool {
+    draft.duration.is_some() || draft.kind == "commands"
+}
+
+/// Lists the usual guarantees of a system, as far as its faults exist for it.
+fn guarantees(draft: &Draft, workload: &Path) -> Vec<&'static str> {
+    let mut names = draft.topology().guarantees();
+    names.retain(|name| is_valid(&Draft { guarantees: vec![name], ..draft.clone() }, workload));
+    names
+}
+
+fn is_valid(draft: &Draft, workload: &Path) -> bool {
+    load::check_text(workload, &Draft { duration: None, ..draft.clone() }.text()).is_ok()
 }
 
 /// Several nodes that do not know of each other would be independent servers.
@@ -175,23 +173,6 @@ fn default_nodes(file: Option<&SystemFile>) -> u32 {
         Some(sizes) if !sizes.contains(&DEFAULT_NODES) => sizes[0],
         _ => DEFAULT_NODES,
     }
-}
-
-/// Returns `register`, unless the system has only commands, or clients for other built-in kinds.
-fn default_kind(file: Option<&SystemFile>) -> &'static str {
-    let kinds = file.into_iter().flat_map(|file| file.clients.keys());
-    let names = kinds.filter(|kind| !kind.is_custom()).map(|kind| kind.name());
-    let names = names.chain(file.filter(|file| file.has_commands()).map(|_| "commands"));
-    // `false` sorts first, so this is `register` if it is offered, and else the first name.
-    names.min_by_key(|name| *name != "register").unwrap_or("register")
-}
-
-fn choose_faults(usual: &[String]) -> Result<Vec<String>, dialoguer::Error> {
-    let names: Vec<_> = Group::Faults.entries().into_iter().map(|entry| entry.name).collect();
-    let items = names.iter().map(|name| (name, usual.contains(name)));
-    let question = "Faults (space selects, enter confirms)";
-    let chosen = MultiSelect::new().with_prompt(question).items_checked(items).interact()?;
-    Ok(chosen.into_iter().map(|index| names[index].clone()).collect())
 }
 
 /// Returns the example of a fault. A name that is none is reported like any in a workload.

@@ -1,6 +1,6 @@
 //! The defaults of a workload that depend on its system.
 
-use faultline_spec::workload::{SystemSection, Workload};
+use faultline_spec::workload::{Cut, Fault, Shape, SystemSection, Workload};
 use faultline_spec::yaml::Node;
 
 use crate::maelstrom::Api;
@@ -9,8 +9,43 @@ use crate::system_file::file::SystemFile;
 /// The size of the smallest cluster that survives the loss of a node.
 const NODES: u32 = 3;
 
-/// Fills in the numbers of nodes and keys, unless the workload has them.
+const UNKNOWN_LEADER: &str = "its faults may have missed the leader, because the system file does \
+    not say which node leads: add a `leader` probe (docs/probes.md), or `leader: none`";
+
+/// Fills in what the workload leaves open, and adapts its rules to the system.
 pub(super) fn complete(workload: &mut Workload, map: &Node) {
+    complete_sizes(workload, map);
+    workload.limit_waits();
+    match SystemFile::of(&workload.system) {
+        Some(file) if file.has_no_leaders() => {
+            workload.adapt_to_no_leader();
+            workload.aim_guarantees_at_any_node(None);
+        }
+        Some(file) if !file.reports_leader() => {
+            workload.aim_guarantees_at_any_node(Some(UNKNOWN_LEADER));
+        }
+        _ => {}
+    }
+    avoid_equal_halves(workload);
+}
+
+/// Neither of two equal halves could serve, so a guarantee cuts off a minority instead.
+fn avoid_equal_halves(workload: &mut Workload) {
+    if !workload.system.layout().voters().len().is_multiple_of(2) {
+        return;
+    }
+    let rules = workload.faults.iter_mut().filter(|rule| rule.guarantee.is_some());
+    for weighted in rules.flat_map(|rule| &mut rule.steps).flat_map(|step| &mut step.faults) {
+        if let Fault::Partition(partition) = &mut weighted.fault
+            && partition.cut == Cut::Shape(Shape::Halves)
+        {
+            partition.cut = Cut::Shape(Shape::Minority);
+        }
+    }
+}
+
+/// Fills in the numbers of nodes and keys, unless the workload has them.
+fn complete_sizes(workload: &mut Workload, map: &Node) {
     let system = &mut workload.system;
     let has_nodes = map.key_at(&["system", "nodes"]).is_some();
     if system.nodes == 0 && (!has_nodes || system.is_existing_cluster()) {

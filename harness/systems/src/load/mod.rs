@@ -21,7 +21,7 @@ use faultline_base::sanitize::secrets;
 use faultline_spec::objects::{self, ObjectFile};
 use faultline_spec::shipped;
 use faultline_spec::workload::{
-    ObjectKind, Source, SystemFacts, SystemKind, SystemSection, Workload, WorkloadSyntax,
+    GateSyntax, ObjectKind, Source, SystemFacts, SystemKind, SystemSection, Workload,
 };
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Parsed, Setting, words};
 use serde_json::json;
@@ -207,7 +207,7 @@ fn parse_all(source: Source, only_seed: Option<u64>) -> Result<Workload, Diagnos
 fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     let Source { path, text, settings, directory, system, is_recorded } = source;
     let parsed: Parsed<Workload> =
-        yaml::parse_with(&WorkloadSyntax::FILE, path, text, settings, seed)?;
+        yaml::parse_with(&GateSyntax(directory), path, text, settings, seed)?;
     let mut workload = parsed.value;
     workload.text = parsed.text;
     workload.system.set_secrets = parsed.secrets;
@@ -242,9 +242,6 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
 
     // Fill in the values that depend on them.
     defaults::complete(&mut workload, &parsed.map);
-    if SystemFile::of(&workload.system).is_some_and(SystemFile::has_no_leaders) {
-        workload.adapt_to_no_leader();
-    }
     workload.drawn = parsed.drawn;
     suite::complete(&mut workload, &parsed.map, directory);
 

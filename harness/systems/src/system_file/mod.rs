@@ -94,6 +94,8 @@ pub struct SystemFromFile {
     runbook: Option<Arc<Runbook>>,
     /// Whether the nodes start from the data of a cluster that is set up already.
     is_prepared: bool,
+    /// Whether the doctor runs the steps of `setup`.
+    defers_setup: bool,
     /// The suffix of all keys, if the cluster still has the objects of earlier runs.
     own_keys: Option<String>,
     /// The single messages between nodes, if the links read them.
@@ -157,12 +159,26 @@ impl SystemFromFile {
             commands,
             runbook,
             is_prepared,
+            defers_setup: setup.defers_setup,
             own_keys,
             messages,
             readiness,
             host_network,
             exposure,
         })
+    }
+
+    /// Waits until the nodes agree, after the steps of `setup`.
+    async fn finish_setup(&self) -> Result<(), String> {
+        self.readiness.note_setup();
+        for ready in self.file.ready_sections() {
+            let limit = ready.rules.within;
+            tokio::time::timeout(limit, self.readiness.agreed(ready)).await.map_err(|_| {
+                let limit = limit.as_secs();
+                format!("the nodes did not agree within {limit} s (`agree` in the system file)")
+            })?;
+        }
+        Ok(())
     }
 
     pub fn file(&self) -> &SystemFile {
@@ -247,17 +263,16 @@ impl System for SystemFromFile {
         self.readiness.holds(node).await
     }
 
+    async fn has_rejoined(&self, node: &str) -> Result<(), String> {
+        self.readiness.has_rejoined(node).await
+    }
+
     async fn all_ready(&self) -> Result<(), SetupError> {
         self.exposure.iter().try_for_each(Exposure::check)?;
         self.host_network.iter().try_for_each(HostNetwork::check_when_ready)?;
-        self.file.set_up(&self.nodes, self.is_prepared).await?;
-        self.readiness.note_setup();
-        for ready in self.file.ready_sections() {
-            let limit = ready.rules.within;
-            tokio::time::timeout(limit, self.readiness.agreed(ready)).await.map_err(|_| {
-                let limit = limit.as_secs();
-                format!("the nodes did not agree within {limit} s (`agree` in the system file)")
-            })?;
+        if !self.defers_setup {
+            self.file.set_up(&self.nodes, self.is_prepared).await?;
+            self.finish_setup().await?;
         }
         Ok(())
     }

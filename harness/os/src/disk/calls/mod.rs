@@ -52,7 +52,7 @@ pub use self::rules::Counts;
 use self::rules::Rules;
 use self::undo::Undo;
 use self::watch::Watch;
-pub use self::watch::{Breakpoint, OBSERVED, OperationCounts};
+pub use self::watch::{Breakpoint, OBSERVED, OperationCounts, Sighting};
 use crate::container::Bind;
 use crate::processes::Family;
 use crate::processes::kernel::descendants;
@@ -197,6 +197,11 @@ impl FileCalls {
     /// Holds the operation of an event, also in a later process of the node.
     pub fn break_at(&self, event: &FileEvent) -> Arc<Breakpoint> {
         self.watch().add(event)
+    }
+
+    /// Notices the next such operation on any file.
+    pub fn watch_for(&self, operation: FileOperation) -> Arc<Sighting> {
+        self.watch().add_sighting(operation)
     }
 
     /// Whether a breakpoint holds an operation.

@@ -20,7 +20,7 @@ pub(super) struct OnDisk(pub(super) Weak<FileCalls>);
 
 impl Faults for OnDisk {
     fn is_active(&self) -> bool {
-        self.0.upgrade().is_some_and(|calls| calls.has_fault())
+        self.0.upgrade().is_some_and(|calls| calls.has_fault() || calls.watch().awaits_sighting())
     }
 
     fn is_full(&self) -> bool {
@@ -63,6 +63,7 @@ impl FileCalls {
                 FileOperation::Write
             }
         };
+        self.watch().see(operation);
         // A request that comes from an intercepted call has met the other faults there.
         let last_call = self.rules().last_calls.get(thread).copied();
         let was_intercepted = last_call.is_some_and(|call| process::may_be_in_call(*thread, call));

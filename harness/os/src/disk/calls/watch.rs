@@ -41,8 +41,22 @@ impl Breakpoint {
     }
 }
 
+/// Notices an operation of a node, without holding it.
+#[derive(Debug)]
+pub struct Sighting {
+    on: FileOperation,
+    has_happened: AtomicBool,
+}
+
+impl Sighting {
+    pub fn has_happened(&self) -> bool {
+        self.has_happened.load(Ordering::Relaxed)
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Watch {
+    sightings: Vec<Weak<Sighting>>,
     breakpoints: Vec<Weak<Breakpoint>>,
     /// None unless operations are counted.
     pub(super) counts: Option<OperationCounts>,
@@ -61,7 +75,26 @@ impl Watch {
 
     /// Whether the file of such an operation matters.
     pub(super) fn concerns(&self, operation: FileOperation) -> bool {
-        self.counts.is_some() || self.breakpoints().any(|breakpoint| breakpoint.on == operation)
+        self.counts.is_some()
+            || self.awaits_sighting()
+            || self.breakpoints().any(|breakpoint| breakpoint.on == operation)
+    }
+
+    pub(super) fn add_sighting(&mut self, on: FileOperation) -> Arc<Sighting> {
+        let sighting = Arc::new(Sighting { on, has_happened: false.into() });
+        self.sightings.retain(|sighting| sighting.strong_count() > 0);
+        self.sightings.push(Arc::downgrade(&sighting));
+        sighting
+    }
+
+    pub(super) fn awaits_sighting(&self) -> bool {
+        self.sightings.iter().any(|sighting| sighting.strong_count() > 0)
+    }
+
+    pub(super) fn see(&self, operation: FileOperation) {
+        for sighting in self.sightings.iter().filter_map(Weak::upgrade) {
+            sighting.has_happened.fetch_or(sighting.on == operation, Ordering::Relaxed);
+        }
     }
 
     pub(super) fn is_holding(&self) -> bool {
@@ -70,6 +103,7 @@ impl Watch {
 
     /// Counts an operation. Returns the breakpoints that hold it.
     pub(super) fn note(&mut self, operation: FileOperation, file: &str) -> Vec<Weak<Breakpoint>> {
+        self.see(operation);
         if let Some(counts) = &mut self.counts
             && OBSERVED.contains(&operation)
             && !file.is_empty()

@@ -105,6 +105,7 @@ pub(super) fn page(
 
     let mut page = head(&title, &format!("script-src {}", fingerprint(SCRIPT)));
     page += &banner(name, info, run_verdict);
+    page += &tables::guarantees(run_verdict);
     page += &tables::incidents(&story, run_verdict.verdict);
     page += &violation::sections(&run_data, run_verdict, &story, &quotes);
     page += &kinds::section(&run_data, run_verdict);
@@ -181,7 +182,8 @@ fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &Judgement) -> String
     let word = word(run_verdict.verdict);
     let reason = escape(&super::reason(run_verdict));
     let remark = |(label, text): (_, String)| format!("<p><b>{label}:</b> {}</p>", prose(&text));
-    let remarks: String = super::remarks(run_verdict).map(remark).collect();
+    let remarks = super::scope(info, run_verdict).into_iter().chain(super::remarks(run_verdict));
+    let remarks: String = remarks.map(remark).collect();
     let about = match info {
         None => format!("<p>Verdict: {}.</p>", escape(&super::finding(run_verdict))),
         Some(info) => {

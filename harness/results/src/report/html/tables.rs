@@ -8,13 +8,28 @@ use checker::verdict::{FailureReason, FaultReport, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
 
-use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span};
+use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span, word};
 use super::class;
 use super::run_data::RunData;
 use crate::story::{IncidentRow, Story, gap};
 
 /// Longer tables are collapsed.
 const ROWS_MAX: usize = 12;
+
+pub(super) fn guarantees(run_verdict: &Judgement) -> String {
+    let mut rows = Vec::new();
+    for result in &run_verdict.guarantees {
+        let name = format!("<span class=\"whole\">{}</span>", escape(&result.name));
+        let verdict =
+            format!("<b class=\"{}\">{}</b>", class(result.verdict), word(result.verdict));
+        rows.push(vec![name, verdict, escape(&result.promise), escape(&result.detail)]);
+    }
+    if rows.is_empty() {
+        return String::new();
+    }
+    let header = ["guarantee", "verdict", "promise", "details"];
+    format!("<h2>Guarantees</h2>\n{}", table(&header, &rows))
+}
 
 pub(super) fn incidents(story: &Story<'_>, verdict: Verdict) -> String {
     let row = |row: &IncidentRow<'_>| {

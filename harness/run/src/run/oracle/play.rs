@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use super::script::{Cluster, Fault, Goal, Millis, Script};
 use super::server::{Log, Server};
 use crate::clients::{ClientPool, Rest, Router, ServingNode};
-use crate::faults::FullRecovery;
+use crate::faults::{FullRecovery, Proof};
 use crate::observer::Observer;
 use crate::run::Options;
 use crate::run::baseline::end_of_wait;
@@ -155,6 +155,8 @@ impl<'a> Player<'a> {
             system: Arc::new(self.server.clone()),
             steering: self.pool.steering.clone(),
             replicas: Vec::new(),
+            proof: Proof::Readiness,
+            follows_last_rule: false,
         };
         let limit = recovery_limit(self.workload);
         let end = Instant::now() + limit + Duration::from_nanos(EXTRA_WAIT);

@@ -12,6 +12,16 @@ pub fn allow_short_forms(schema: &mut Value) {
         allow(&mut schema["properties"][section], vec![kind, file.clone()]);
     }
 
+    allow(&mut schema["properties"]["guarantees"]["items"], vec![json!({ "type": "string" })]);
+    // A gate has defaults for the others.
+    schema["required"] = json!(["system", "workload"]);
+    schema["anyOf"] =
+        json!([{ "required": ["clients", "duration"] }, { "required": ["guarantees"] }]);
+    allow_short_rules(schema);
+}
+
+/// Lets a schema that has fault rules accept their short forms.
+pub fn allow_short_rules(schema: &mut Value) {
     let definitions = &mut schema["definitions"];
     for kind in Fault::KINDS {
         allow_main_keys(kind, &mut definitions["Fault"]["properties"][kind]);

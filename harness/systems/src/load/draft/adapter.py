@@ -3,8 +3,9 @@
 Fill in `connect` and `perform`, and try them with `faultline doctor system.yaml`. Turn off the
 retries of your client library, because a request that is sent twice looks like a server's bug.
 
-If you do not know whether an operation took effect, raise an exception. It ends this program, and
-Faultline starts another. Standard output is for Faultline, so print anything else to sys.stderr.
+If you do not know whether an operation took effect, return UNKNOWN. An exception means the same,
+but ends this program, and Faultline starts another. Standard output is for Faultline, so print
+anything else to sys.stderr.
 """
 
 import json
@@ -16,6 +17,8 @@ from typing import Any
 REFUSED = {"type": "error", "code": 11, "text": "refused"}
 # Return this if a cas found another value, or a lock is held.
 MISMATCH = {"type": "error", "code": 22, "text": "mismatch"}
+# Return this after a timeout or a lost connection.
+UNKNOWN = {"type": "error", "code": 13, "text": "outcome unknown"}
 NOT_SUPPORTED = {"type": "error", "code": 10, "text": "the adapter lacks this operation"}
 
 

@@ -11,16 +11,19 @@ mod tests;
 use std::path::Path;
 use std::time::Duration;
 
-use faultline_spec::workload::{ObjectKind, SystemKind, duration_words, is_file};
+use faultline_spec::workload::{Guarantee, ObjectKind, SystemKind, duration_words, is_file};
 
 pub use self::passwords::{Password, take_passwords};
 pub use self::paths::split_flag;
 pub use self::server::{ADAPTER_FILE, Protocol, ServerDraft};
 pub use self::steps::{GateStep, Topology};
+use crate::system_file::ClientSpec;
 use crate::system_file::file::SystemFile;
 
 /// How long a workload lasts if no rule waits for a recovery, unless the user chooses.
 const DEFAULT_DURATION: Duration = Duration::from_secs(30);
+
+const DEFAULT_RATE: &str = "200/s";
 
 /// What a new workload says.
 #[derive(Clone, Debug)]
@@ -37,6 +40,9 @@ pub struct Draft {
     pub rate: String,
     /// Without one, each step waits for the recovery from the last.
     pub duration: Option<Duration>,
+    /// The names of its guarantees, if it is a gate.
+    pub guarantees: Vec<&'static str>,
+    /// Its own rules, if it is none.
     pub steps: Vec<GateStep>,
     /// Whether to leave out `cas`, which the server is not known to have.
     pub avoids_cas: bool,
@@ -55,21 +61,37 @@ impl Draft {
         }
     }
 
+    /// Returns a draft without faults, with the kind of object that the system is likeliest to have.
+    pub fn of_system(system: &str, file: Option<SystemFile>, nodes: Option<u32>) -> Self {
+        Self {
+            system: system.into(),
+            kind: default_kind(file.as_ref()).into(),
+            file,
+            nodes,
+            rate: DEFAULT_RATE.into(),
+            duration: None,
+            guarantees: Vec::new(),
+            steps: Vec::new(),
+            avoids_cas: false,
+        }
+    }
+
     pub fn topology(&self) -> Topology {
         let survives_a_failure = self.voters() >= 3;
         if !survives_a_failure {
             Topology::Single
-        } else if self.knows_leader() {
-            Topology::WithLeader
-        } else {
+        } else if self.file.as_ref().is_some_and(SystemFile::has_no_leaders) {
             Topology::WithoutLeader
+        } else {
+            Topology::WithLeader
         }
     }
 
     /// Whether the faults have fixed times. A test command may run for minutes, so no rule waits
     /// for its writes.
     pub fn has_fixed_times(&self) -> bool {
-        self.duration.is_some() || self.kind == "commands" || self.steps.is_empty()
+        let has_no_rules = self.steps.is_empty() && self.guarantees.is_empty();
+        self.duration.is_some() || self.kind == "commands" || has_no_rules
     }
 
     /// Returns the text of the file.
@@ -95,9 +117,7 @@ impl Draft {
         format!(
             "\
 # A gate for releases: `faultline run FILE --seed 1`. Expected verdict: pass.
-#
-# The comment above each fault names the guarantee that it tests. Delete those that your system does
-# not give. `faultline explain NAME` explains a fault or a check.
+# `faultline explain WORD` explains each word here. Delete what your system does not promise.
 {system}clients:
   count: 12   # each has one operation in flight at a time
   rate: {rate}   # of all clients together
@@ -113,13 +133,26 @@ impl Draft {
         if let Some(nodes) = self.nodes {
             text += &format!("  nodes: {nodes}\n");
         }
+        let versions = Vec::from_iter(self.file.iter().flat_map(|file| file.versions.keys()));
+        if let [next] = versions[..]
+            && self.has_fault("upgrade")
+        {
+            text += &format!("  next: {}\n", server::scalar(next));
+        }
         if self.system == "raft" {
             text += "  snapshot_entries: 100   # so that a short run takes and sends snapshots\n";
-        } else if self.steps.iter().any(|step| step.kinds == ["power_loss"]) {
+        } else if self.has_fault("power_loss") {
             text +=
                 "  sync_after_start: true   # a power loss spares the files of the first start\n";
         }
         text
+    }
+
+    /// Whether some rule has a fault of this kind.
+    pub fn has_fault(&self, kind: &str) -> bool {
+        let of_guarantees = self.guarantees.iter().copied().flat_map(GateStep::of_guarantee);
+        let mut steps = of_guarantees.chain(self.steps.iter().cloned());
+        steps.any(|step| step.kinds.iter().any(|own| own == kind))
     }
 
     /// Returns the lines of `clients` that help reads detect bugs, for the kinds that have reads.
@@ -165,20 +198,26 @@ impl Draft {
             _ => "  keys: 8\n",
         };
         let client = self.file.as_ref().and_then(|file| file.clients.get(&ObjectKind::Register));
-        let lacks_cas = self.avoids_cas || client.is_some_and(|client| !client.performs("cas"));
+        // A user's adapter may lack it, and only a run would show that.
+        let is_adapter = matches!(client, Some(ClientSpec::Adapter(_))) && is_file(&self.system);
+        let lacks_cas =
+            self.avoids_cas || is_adapter || client.is_some_and(|it| !it.performs("cas"));
         if kind == "register" && lacks_cas {
             text += "  mix: { read: 1, write: 1 }   # add `cas: 1` if your system has it\n";
         }
         text
     }
 
-    /// Returns `duration` and `faults`.
+    /// Returns `guarantees`, or else `duration` and `faults`.
     fn schedule(&self) -> String {
+        if !self.guarantees.is_empty() {
+            return self.guarantee_list();
+        }
         let duration = self.duration.unwrap_or(DEFAULT_DURATION);
         let (duration, rules) = if self.has_fixed_times() {
             (duration_words(duration), steps::at_fixed_times(&self.steps, duration))
         } else {
-            let rules = self.steps.iter().map(GateStep::after_recovery).collect();
+            let rules = steps::after_recovery(&self.steps);
             ("20m   # only a limit: the run ends after its last fault".into(), rules)
         };
         let rules = if self.knows_leader() { rules } else { without_roles(&rules) };
@@ -189,10 +228,20 @@ impl Draft {
         format!("duration: {duration}\nfaults:{rules}")
     }
 
+    fn guarantee_list(&self) -> String {
+        let width = self.guarantees.iter().map(|name| name.len()).max().unwrap_or_default();
+        let mut text = String::from("guarantees:\n");
+        for Guarantee { name, promise, .. } in
+            self.guarantees.iter().flat_map(|it| Guarantee::built_in(it))
+        {
+            text += &format!("  - {name:width$}   # {promise}\n");
+        }
+        text
+    }
+
     fn expectations(&self) -> String {
         let mut text = String::from(
-            "  # These limits suit a slow failover. Lower them to what your system guarantees.\n  \
-             progress: { within: 40s, of: writes }   # while a majority is healthy\n  \
+            "  progress: 40s   # without a write, while a majority is healthy; lower it if you can\n  \
              recovers_within: 60s   # from the end of a fault until the system serves as before\n",
         );
         if self.has_fixed_times() {
@@ -202,7 +251,7 @@ impl Draft {
                 "  progress: {{ within: {progress}, of: writes }}   # while a majority is healthy\n  \
                  recovers_within: 10s   # from the end of the last fault to the next success\n"
             );
-        } else {
+        } else if self.guarantees.is_empty() {
             text += "  recovers_between_rules: true   # each fault waits for that\n";
         }
         if self.kind == "broker" {
@@ -219,6 +268,15 @@ impl Draft {
     fn knows_leader(&self) -> bool {
         self.file.as_ref().is_none_or(SystemFile::reports_leader)
     }
+}
+
+/// Returns `register`, unless the system has only commands, or clients for other built-in kinds.
+fn default_kind(file: Option<&SystemFile>) -> &'static str {
+    let kinds = file.into_iter().flat_map(|file| file.clients.keys());
+    let names = kinds.filter(|kind| !kind.is_custom()).map(|kind| kind.name());
+    let names = names.chain(file.filter(|file| file.has_commands()).map(|_| "commands"));
+    // `false` sorts first, so this is `register` if it is offered, and else the first name.
+    names.min_by_key(|name| *name != "register").unwrap_or("register")
 }
 
 /// Aims rules at any node, instead of the leader or a follower.

@@ -45,6 +45,8 @@ pub struct ServerDraft<'a> {
     pub nodes: Option<u32>,
     /// Whether the nodes form a cluster, so that the file needs a probe for their leader.
     pub is_cluster: bool,
+    /// Whether the user has said that no node leads.
+    pub has_no_leader: bool,
     /// The path from the system file to the directory in which the command was typed.
     pub origin: &'a Path,
 }
@@ -63,7 +65,8 @@ impl ServerDraft<'_> {
     /// Returns the text of the system file.
     pub fn text(&self) -> String {
         let nodes = self.nodes.map(|nodes| format!("search: {{ nodes: [{nodes}] }}\n"));
-        let rest = [&nodes.unwrap_or_default(), self.ready(), &self.leader(), &self.clients()];
+        let rest =
+            [&nodes.unwrap_or_default(), self.ready(), REJOINED, &self.leader(), &self.clients()];
         let rest = rest.concat().replace("@PORT@", &self.port.to_string());
         [HEAD, &self.secrets(), &self.node(), &rest].concat()
     }
@@ -122,11 +125,18 @@ impl ServerDraft<'_> {
             Protocol::Redis => (REDIS_LEADER, OTHER_TERM),
             Protocol::Postgres => (POSTGRES_LEADER, OTHER_TERM),
         };
-        if self.is_cluster {
-            return [LEADER, probe, term].concat();
-        }
         let disabled = probe.lines().map(|line| format!("#{}\n", line.replacen("  #", "  ", 1)));
-        [SINGLE, &String::from_iter(disabled), term].concat()
+        let disabled = String::from_iter(disabled);
+        if self.has_no_leader || !self.is_cluster {
+            return [NO_LEADER, &disabled, term].concat();
+        }
+        [LEADER, if self.lacks_leader_probe() { &disabled } else { probe }, term].concat()
+    }
+
+    /// Whether the user has to write the probe, because only a protocol can say how to ask.
+    pub fn lacks_leader_probe(&self) -> bool {
+        let is_own_api = matches!(self.protocol, Protocol::Http | Protocol::Adapter);
+        self.is_cluster && !self.has_no_leader && is_own_api
     }
 
     fn clients(&self) -> String {
@@ -243,13 +253,20 @@ const POSTGRES_READY: &str = r#"
 ready: { tcp: { port: @PORT@ } }
 "#;
 
+const REJOINED: &str = r#"# When a node has caught up after a fault. The gate waits for that before its next one:
+#rejoined: { http: { url: "http://{{ node.address }}:@PORT@/health" }, when: status == 200 }
+# Steps that form the cluster once its nodes are ready, such as a command in the first node:
+#setup: [{ exec: [my-admin, init, --host, "{{ node.address }}"] }]
+"#;
+
 const LEADER: &str = r#"
-# How to tell that a node leads, so that faults can hit it. The line that it logs will do too:
+# How to tell that a node leads, so that faults can hit it. If none does, write `leader: none`.
+# The line that it logs will do too:
 #   leader: { log: 'became leader at term (\d+)' }
 "#;
 
-const SINGLE: &str = "
-# A cluster needs a probe for its leader instead. Run `faultline new` with --nodes 3 for one.
+const NO_LEADER: &str = "
+# A cluster with a leader needs a probe instead, so that faults can hit the leader.
 leader: none
 ";
 
@@ -265,7 +282,7 @@ const REDIS_LEADER: &str = r#"leader:
 "#;
 
 const POSTGRES_LEADER: &str = r#"leader:
-  command: [psql, -h, "{{ node.address }}", -p, "@PORT@", -U, postgres, -Atc, select pg_is_in_recovery()]
+  command: [psql, -X, -h, "{{ node.address }}", -p, "@PORT@", -U, postgres, -Atc, select pg_is_in_recovery()]
   leads: output == "f"
 "#;
 

@@ -1,15 +1,43 @@
-//! The fault rules of a new workload. Each tests one guarantee, and says which.
+//! The guarantees of a new gate, and the rules of a new workload that names its faults instead.
+//!
+//! Both come from the files in `workloads/guarantees/`.
 
 use std::time::Duration;
 
-use faultline_spec::workload::duration_words;
+use faultline_spec::workload::{DEFAULT_WAIT, Fault, FaultRule, Guarantee, duration_words};
+use faultline_spec::yaml::in_line;
+use serde_json::{Value, json};
 
-/// Waits until other nodes serve. The limit is above that of `progress`, which then fails the run.
-const FAILOVER: &str = "{ on: { served: { writes: 20, without: $old } }, within: 45s }";
-/// Waits until any nodes serve.
-const SERVICE: &str = "{ on: { served: { writes: 20 } }, within: 45s }";
 /// The fewest faults of a workload with a fixed duration.
 const TIMED_FAULTS_MIN: usize = 4;
+const KILL_ALL: &str = "kill: { node: all }";
+
+const OF_SINGLE_SERVER: &[&str] =
+    &["survives-lost-connections", "survives-pause", "survives-crash-loop"];
+const OF_CLUSTER: &[&str] = &["fails-over", "replicas-catch-up"];
+const OF_LEADER: &[&str] = &["survives-elections"];
+const OF_STORAGE: &[&str] = &["survives-slow-disk", "survives-crash", "survives-power-loss"];
+
+/// What kind of cluster a workload tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topology {
+    /// No majority is left if a node fails.
+    Single,
+    WithoutLeader,
+    WithLeader,
+}
+
+impl Topology {
+    /// Lists the guarantees that such a system usually gives, the mildest first.
+    pub fn guarantees(self) -> Vec<&'static str> {
+        let hung_disk: &[_] = &["survives-hung-disk"];
+        match self {
+            Self::Single => [OF_SINGLE_SERVER, OF_STORAGE].concat(),
+            Self::WithoutLeader => [OF_CLUSTER, hung_disk, OF_STORAGE].concat(),
+            Self::WithLeader => [OF_CLUSTER, OF_LEADER, hung_disk, OF_STORAGE].concat(),
+        }
+    }
+}
 
 /// A rule of a new workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,93 +45,93 @@ pub struct GateStep {
     /// The names of its faults.
     pub kinds: Vec<String>,
     /// The comment above it.
-    guarantee: String,
-    action: Action,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Action {
-    /// A fault on `$old`, the leader, which lasts until other nodes serve.
-    Failover(&'static str),
-    /// A fault that lasts so many seconds.
-    For(u64, String),
-    Sequence(Vec<&'static str>),
-}
-
-/// What kind of cluster a workload tests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Topology {
-    /// No majority is left if a node fails.
-    Single,
-    /// No probe says which node leads.
-    WithoutLeader,
-    WithLeader,
+    promise: String,
+    /// The rule, which begins when the cluster has recovered.
+    text: String,
+    /// Its fault, if it has only one.
+    single_fault: Option<String>,
 }
 
 impl GateStep {
-    /// Returns the rules for a kind of cluster, the mildest first.
+    /// Returns the rules of all guarantees for a kind of cluster.
     pub fn all(topology: Topology) -> Vec<Self> {
-        let mut steps = match topology {
-            Topology::Single => of_single_server(),
-            Topology::WithoutLeader => of_cluster(),
-            Topology::WithLeader => [of_cluster(), of_elections()].concat(),
-        };
-        steps.extend(of_storage());
+        topology.guarantees().into_iter().flat_map(Self::of_guarantee).collect()
+    }
+
+    /// Returns the rules of a built-in guarantee.
+    pub fn of_guarantee(name: &str) -> Vec<Self> {
+        let Guarantee { promise, faults, .. } = Guarantee::built_in(name).expect("it is built in");
+        let file: Value = serde_yaml::from_str(Guarantee::built_in_text(name).unwrap_or_default())
+            .expect("it was just read");
+        let mut steps = Vec::new();
+        for (place, rule) in faults.iter().enumerate() {
+            let mut kinds = Vec::from_iter(rule.faults().map(|fault| fault.kind().to_string()));
+            kinds.dedup();
+            let text = rule_text(&file["faults"][place]);
+            steps.push(Self {
+                kinds,
+                promise: promise.clone(),
+                text,
+                single_fault: only_fault(rule),
+            });
+        }
         steps
     }
 
     /// Returns a rule for a fault that no other rule has, such as `wipe: { node: any }`.
     pub fn of_example(kind: &str, fault: &str) -> Self {
-        let guarantee = format!("The system tolerates `{kind}`.");
-        Self::new(&[kind], &guarantee, Action::For(3, fault.into()))
-    }
-
-    fn new(kinds: &[&str], guarantee: &str, action: Action) -> Self {
-        let kinds = kinds.iter().map(|kind| kind.to_string()).collect();
-        Self { kinds, guarantee: guarantee.into(), action }
-    }
-
-    /// Returns the text of the rule, which begins when the cluster has recovered.
-    pub(super) fn after_recovery(&self) -> String {
-        let steps = match &self.action {
-            Action::For(seconds, fault) => {
-                let rule = format!("{{ after: recovery, for: {seconds}s, {fault} }}");
-                return format!("{}  - {rule}\n", self.comment());
-            }
-            Action::Failover(fault) => {
-                vec![format!("{{ name: {{ old: leader }}, inject: [{fault}] }}"), FAILOVER.into()]
-            }
-            Action::Sequence(steps) => steps.iter().map(|step| step.to_string()).collect(),
-        };
-        let steps = String::from_iter(steps.iter().map(|step| format!("      - {step}\n")));
-        format!("{}  - after: recovery\n    sequence:\n{steps}", self.comment())
+        Self {
+            kinds: vec![kind.into()],
+            promise: format!("The system tolerates `{kind}`."),
+            text: format!("  - {{ after: recovery, for: 3s, {fault} }}\n"),
+            single_fault: Some(fault.into()),
+        }
     }
 
     /// Whether it can have a fixed time.
     pub fn has_single_fault(&self) -> bool {
-        self.single_fault().is_some()
+        self.single_fault.is_some()
     }
+}
 
-    fn comment(&self) -> String {
-        format!("  # {}\n", self.guarantee)
-    }
-
-    /// Returns its fault, if it has only one.
-    fn single_fault(&self) -> Option<String> {
-        match &self.action {
-            Action::Failover(fault) => Some(fault.replace("$old", "leader")),
-            Action::For(_, fault) => Some(fault.clone()),
-            Action::Sequence(_) => None,
+/// Writes a rule as an item of `faults`. Outside a guarantee, a step needs its own `within`.
+fn rule_text(rule: &Value) -> String {
+    let Some(steps) = rule["sequence"].as_array() else {
+        return format!("  - {}\n", in_line(rule));
+    };
+    let mut text = String::from("  - after: recovery\n    sequence:\n");
+    for mut step in steps.iter().cloned() {
+        if !step["on"].is_null() {
+            step["within"] = duration_words(DEFAULT_WAIT).into();
         }
+        text += &format!("      - {}\n", in_line(&step));
     }
+    text
+}
+
+/// Writes the fault of a rule as a key with its value, unless the rule has several.
+fn only_fault(rule: &FaultRule) -> Option<String> {
+    let [fault]: [&Fault; 1] = Vec::from_iter(rule.faults()).try_into().ok()?;
+    let parameters = in_line(&json!(fault)[fault.kind()]);
+    Some(format!("{}: {}", fault.kind(), parameters.replace("$old", "leader")))
+}
+
+/// Returns rules that each wait for the recovery from the last.
+pub(super) fn after_recovery(steps: &[GateStep]) -> String {
+    let mut text = String::new();
+    for same in steps.chunk_by(|one, next| one.promise == next.promise) {
+        text += &format!("  # {}\n", same[0].promise);
+        text.extend(same.iter().map(|step| step.text.as_str()));
+    }
+    text
 }
 
 /// Returns rules at fixed times that fill a duration. The first rule of each kind of fault and the
 /// kill of all nodes take turns, each with as much time to recover as it lasts.
 pub(super) fn at_fixed_times(steps: &[GateStep], duration: Duration) -> String {
-    let mut chosen: Vec<(&GateStep, String)> = Vec::new();
+    let mut chosen: Vec<(&GateStep, &String)> = Vec::new();
     for step in steps {
-        let Some(fault) = step.single_fault() else { continue };
+        let Some(fault) = &step.single_fault else { continue };
         if fault == KILL_ALL || chosen.iter().all(|(other, _)| other.kinds != step.kinds) {
             chosen.push((step, fault));
         }
@@ -113,124 +141,9 @@ pub(super) fn at_fixed_times(steps: &[GateStep], duration: Duration) -> String {
     let period_ms = duration.as_millis() as u64 / count as u64;
     let lasts = duration_words(Duration::from_millis(period_ms / 2));
     let mut text = String::new();
-    for (number, (step, fault)) in (0..).zip(chosen.iter().cycle().take(count)) {
+    for (number, (_, fault)) in (0..).zip(chosen.iter().cycle().take(count)) {
         let at = duration_words(Duration::from_millis(number * period_ms + period_ms / 4));
-        text += &format!("{}  - {{ at: {at}, for: {lasts}, {fault} }}\n", step.comment());
+        text += &format!("  - {{ at: {at}, for: {lasts}, {fault} }}\n");
     }
     text
-}
-
-const KILL_ALL: &str = "kill: all";
-
-fn of_single_server() -> Vec<GateStep> {
-    vec![
-        GateStep::new(
-            &["partition"],
-            "Clients that lose their connections leave no wrong state behind.",
-            Action::For(2, "partition: { isolate: any, clients: true }".into()),
-        ),
-        GateStep::new(
-            &["pause"],
-            "A long pause, as for a garbage collection, changes no result.",
-            Action::For(2, "pause: any".into()),
-        ),
-        GateStep::new(
-            &["restart"],
-            "A crash loop loses nothing, even if a crash interrupts the recovery from the last.",
-            Action::For(4, "restart: { node: any, every: 1s }".into()),
-        ),
-    ]
-}
-
-fn of_cluster() -> Vec<GateStep> {
-    vec![
-        GateStep::new(
-            &["partition"],
-            "The majority goes on without an isolated node, which serves no stale reads.",
-            Action::Failover("partition: { isolate: $old }"),
-        ),
-        GateStep::new(
-            &["partition"],
-            "A node that can send but not receive blocks nobody, and reports no false outcome.",
-            Action::Failover("partition: { isolate: $old, direction: in }"),
-        ),
-        GateStep::new(
-            &["kill"],
-            "The others take over after a crash, and have every acknowledged write.",
-            Action::Failover("kill: $old"),
-        ),
-        GateStep::new(
-            &["pause"],
-            "A node that resumes after a long pause does not act on what it knew before.",
-            Action::Failover("pause: $old"),
-        ),
-        GateStep::new(
-            &["partition"],
-            "A replica that is isolated serves no stale reads, and can rejoin.",
-            Action::For(3, "partition: { isolate: follower }".into()),
-        ),
-        GateStep::new(
-            &["kill"],
-            "Replicas that were down catch up, and can then stand in for another node.",
-            Action::Sequence(vec![
-                "{ inject: [kill: minority] }",
-                SERVICE,
-                "{ heal: all }",
-                "{ on: { ready: all }, within: 60s }",
-                "{ inject: [kill: leader] }",
-                SERVICE,
-            ]),
-        ),
-        GateStep::new(
-            &["partition", "kill"],
-            "No write is lost if replicas that have fallen behind are needed at once.",
-            Action::Sequence(vec![
-                "{ inject: [partition: { shape: halves }] }",
-                "{ wait: 1s }",
-                SERVICE,
-                "{ heal: all }",
-                "{ inject: [kill: leader] }",
-                SERVICE,
-            ]),
-        ),
-    ]
-}
-
-fn of_elections() -> Vec<GateStep> {
-    vec![
-        GateStep::new(
-            &["partition"],
-            "Logs stay consistent if each new leader is isolated at once.",
-            Action::For(4, "partition: { isolate: leader, follow: true }".into()),
-        ),
-        GateStep::new(
-            &["packets", "partition", "restart"],
-            "Votes and logs stay consistent on a slow network, while nodes fail again and again.",
-            Action::Sequence(vec![
-                "{ inject: [packets: { delay: 50ms, jitter: 100ms, duplicate: 10% }] }",
-                "{ for: 4s, partition: { isolate: leader, follow: true } }",
-                "{ for: 4s, restart: { node: majority, every: 1s } }",
-            ]),
-        ),
-    ]
-}
-
-fn of_storage() -> Vec<GateStep> {
-    vec![
-        GateStep::new(
-            &["disk"],
-            "Slow disks change no result. Delete this if your server writes no files.",
-            Action::For(2, "disk: { node: all, on: write, delay: 100ms }".into()),
-        ),
-        GateStep::new(
-            &["kill"],
-            "Acknowledged writes are on disk: they survive a crash of all nodes.",
-            Action::For(1, KILL_ALL.into()),
-        ),
-        GateStep::new(
-            &["power_loss"],
-            "Acknowledged writes are synced: they survive a power loss of all nodes.",
-            Action::For(1, "power_loss: all".into()),
-        ),
-    ]
 }

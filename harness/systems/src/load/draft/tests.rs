@@ -6,16 +6,8 @@ use super::super::check_text;
 use super::*;
 
 fn draft(system: &str, nodes: u32, duration: Option<Duration>) -> Draft {
-    let mut draft = Draft {
-        system: system.into(),
-        file: Draft::system_file(system, "w.yaml".as_ref()),
-        nodes: Some(nodes),
-        kind: "register".into(),
-        rate: "200/s".into(),
-        duration,
-        steps: Vec::new(),
-        avoids_cas: false,
-    };
+    let file = Draft::system_file(system, "w.yaml".as_ref());
+    let mut draft = Draft { duration, ..Draft::of_system(system, file, Some(nodes)) };
     draft.steps = GateStep::all(draft.topology());
     draft
 }
@@ -55,9 +47,25 @@ fn step_names_exactly_the_kinds_of_its_faults() {
     }
 }
 
+fn gate(system: &str, nodes: u32) -> Draft {
+    let draft = draft(system, nodes, None);
+    Draft { guarantees: draft.topology().guarantees(), steps: Vec::new(), ..draft }
+}
+
+#[test]
+fn gate_is_short_and_has_the_rules_of_its_guarantees() {
+    for (system, nodes) in [("raft", 5), ("etcd", 3), ("postgres", 1), ("redis", 3)] {
+        let gate = gate(system, nodes);
+        assert!(gate.text().lines().count() < 30, "{}", gate.text());
+        assert_eq!(parse(&gate).faults.len(), GateStep::all(gate.topology()).len());
+    }
+}
+
 #[test]
 fn no_rule_waits_for_two_equal_halves() {
     for nodes in 3..=6 {
+        let rules = format!("{:?}", parse(&gate("raft", nodes)).faults);
+        assert_eq!(rules.contains("Halves"), nodes % 2 == 1);
         assert_eq!(draft("raft", nodes, None).text().contains("halves"), nodes % 2 == 1);
     }
 }
@@ -119,13 +127,16 @@ fn system_file_is_valid_as_written_and_with_all_its_options() {
                     kind,
                     nodes,
                     is_cluster,
+                    has_no_leader: false,
                     origin,
                 };
                 for (text, is_enabled) in [(draft.text(), false), (enable_all(&draft.text()), true)]
                 {
                     std::fs::write(&path, &text).unwrap();
                     let file = SystemFile::load(&path, None).unwrap_or_else(|it| panic!("{it}"));
-                    assert_eq!(file.reports_leader(), is_cluster || is_enabled, "{text}");
+                    let has_probe = is_cluster && protocol.default_port().is_some();
+                    assert_eq!(file.reports_leader(), has_probe || is_enabled, "{text}");
+                    assert_eq!(file.tells_rejoin(), is_enabled, "{text}");
                     assert_eq!(file.has_status(), is_enabled, "{text}");
                     assert_eq!(file.cluster_sizes(), [nodes.unwrap_or(1)], "{text}");
 

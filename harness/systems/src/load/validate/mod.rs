@@ -27,6 +27,7 @@ pub(super) fn validate(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     check.sizes();
     check.work();
     check.suite();
+    check.guarantees();
     for number in 0..workload.faults.len() {
         check.rule(number);
     }
@@ -34,6 +35,8 @@ pub(super) fn validate(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     check.checks();
     check.expectations();
     check.problems.sort_by_key(|problem| problem.place);
+    // All rules of a guarantee have its position.
+    check.problems.dedup();
     check.problems
 }
 
@@ -74,6 +77,7 @@ macro_rules! path {
 mod checks;
 mod expectations;
 mod faults;
+mod guarantees;
 mod maelstrom;
 mod sequence;
 mod suite;

@@ -226,6 +226,9 @@ fn unknown_role(needs: NeededRoles, platform: Platform<'_>) -> Option<String> {
         Maelstrom if leader || candidate => {
             Some("Maelstrom programs do not report a leader: use node names or `any`".into())
         }
+        Custom(file) | Existing(file) if leader && file.has_no_leaders() => {
+            Some(format!("{}: aim the fault at `any` node", file.why_leader_is_unknown()))
+        }
         Custom(file) | Existing(file) if leader && !file.reports_leader() => {
             Some(file.why_leader_is_unknown())
         }

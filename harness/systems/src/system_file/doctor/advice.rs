@@ -19,6 +19,9 @@ const VALUE_FORMS: &str = "`value` must give an integer for a register or a coun
     them for a set, [delivery, value] for `receive`, and none for a missing key. \
     docs/system-clients.md has the other operations.";
 
+pub(super) const MUST_REPLACE: &str = "A write must also replace the value of a key that exists. \
+    A POST may only create, and a server may respond to the two cases with different statuses.";
+
 /// Advises on the client of one kind of object.
 pub(super) struct Adviser<'a> {
     pub(super) kind: ObjectKind,
@@ -50,6 +53,12 @@ impl Adviser<'_> {
             None => surprise,
         };
         with_value_rule(surprise, value)
+    }
+
+    /// Explains a read of a second key that found the value of the first.
+    pub(super) fn ignored_key(&self, read: &Attempt) -> Surprise {
+        self.at_request(read, "a key that nobody wrote has the value of another key".into())
+            .advise("The requests of `read` and `write` must both name the key:  {{ key }}")
     }
 
     /// Explains a read that did not find what `written` had written.

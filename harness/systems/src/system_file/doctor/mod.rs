@@ -7,10 +7,11 @@ mod advice;
 mod operations;
 mod probes;
 mod script;
+mod setup;
 
 use std::time::Duration;
 
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{Workload, duration_words};
 use faultline_spec::yaml::{Diagnostic, Node, Segment};
 
 pub use self::operations::Stored;
@@ -38,6 +39,10 @@ pub struct Doctor<'a> {
     keys: Keys,
     /// The node that served the last step for a leader.
     leader: Option<String>,
+    /// `clients.timeout` of the workload.
+    timeout: Duration,
+    /// The shortest time that a write has taken. The first one may also have had to connect.
+    fastest_write: Option<Duration>,
 }
 
 /// What the doctor has to tell.
@@ -85,7 +90,16 @@ impl<'a> Doctor<'a> {
         show: &'a (dyn Fn(Observation) + Sync),
     ) -> Self {
         let subjects = Subject::all(workload, kinds);
-        Self { system, show, subjects, keys: Keys::default(), leader: None }
+        let timeout = workload.clients.timeout;
+        Self {
+            system,
+            show,
+            subjects,
+            keys: Keys::default(),
+            leader: None,
+            timeout,
+            fastest_write: None,
+        }
     }
 
     /// Tries all probes and operations.
@@ -98,10 +112,24 @@ impl<'a> Doctor<'a> {
         }
         // Followers may print their line a moment after the leader.
         self.try_leader_pattern()?;
+        self.compare_latency();
+        self.try_rejoined(&self.system.nodes.layout().voters()).await?;
         self.try_digest().await?;
         self.try_status().await?;
         self.try_key_leader();
         Ok(())
+    }
+
+    /// Under faults and load, a write takes longer than on this idle cluster.
+    fn compare_latency(&self) {
+        if let Some(took) = self.fastest_write.filter(|took| 2 * *took > self.timeout) {
+            self.note(format!(
+                "the fastest write took {:.1} s, and `clients.timeout` is {}: raise it in the \
+                 workload, or most operations will time out",
+                took.as_secs_f64(),
+                duration_words(self.timeout)
+            ));
+        }
     }
 
     /// Returns the node to restart, if the harness starts the nodes. It is not the leader if there

@@ -26,6 +26,7 @@ pub(super) struct Attempt {
     pub(super) node: String,
     pub(super) outcome: Outcome,
     pub(super) transcript: Transcript,
+    took: Duration,
 }
 
 /// A key that was written before the restart.
@@ -86,6 +87,9 @@ impl<'a> Doctor<'a> {
         if let Some((write, read)) = session.write_and_read(subject, &key) {
             found = self.try_write_and_read(&mut session, write, read).await?;
         }
+        if let Some(trials) = subject.overwrite(&mut self.keys, |f| session.spec.performs(f)) {
+            self.try_overwrite(&mut session, trials).await?;
+        }
         for trial in subject.others(&key, &found, &mut self.keys) {
             if !self.try_other(&mut session, trial).await? {
                 break;
@@ -137,6 +141,21 @@ impl<'a> Doctor<'a> {
             self.note(advice::LATE_WRITE.into());
         }
         Ok(present.outcome.value)
+    }
+
+    /// A request that ignores its key, or only creates, works for the first write of a register.
+    async fn try_overwrite(
+        &mut self,
+        session: &mut Session<'_>,
+        [missing, create, replace, read]: [Trial; 4],
+    ) -> Result<(), Surprise> {
+        let missing = self.perform(session, missing).await;
+        if missing.is_ok() && !missing.is_expected() {
+            return Err(session.adviser().ignored_key(&missing));
+        }
+        self.expect(session, create).await?;
+        self.expect(session, replace).await.map_err(|it| it.advise(advice::MUST_REPLACE))?;
+        self.expect(session, read).await.map_err(|it| it.advise(advice::MUST_REPLACE)).map(drop)
     }
 
     /// Tries an operation other than the write and its read. Returns whether those that build on it
@@ -247,6 +266,10 @@ impl<'a> Doctor<'a> {
     ) -> Result<Attempt, Surprise> {
         let attempt = self.perform(session, trial).await;
         session.require(&attempt)?;
+        if attempt.trial.expected == Expected::Success {
+            self.fastest_write =
+                Some(attempt.took.min(self.fastest_write.unwrap_or(Duration::MAX)));
+        }
         Ok(attempt)
     }
 
@@ -306,7 +329,7 @@ impl<'a> Doctor<'a> {
     }
 
     fn show_attempt(&self, session: &Session<'_>, attempt: &Attempt) {
-        let Attempt { trial, node, outcome, transcript } = attempt;
+        let Attempt { trial, node, outcome, transcript, .. } = attempt;
         let has_one_leader = self.system.file.reports_leader() && !self.system.file.sharded;
         let role = match &self.leader {
             Some(leader) if has_one_leader && leader == node => "the leader ",
@@ -346,8 +369,15 @@ impl Session<'_> {
 
     async fn attempt(&mut self, node: &str, trial: &Trial) -> Attempt {
         let attempt = self.client.attempt(node, &trial.operation, None, TIMEOUT);
+        let began = Instant::now();
         let (outcome, transcript) = Transcript::of(attempt).await;
-        Attempt { trial: trial.clone(), node: node.into(), outcome, transcript }
+        Attempt {
+            trial: trial.clone(),
+            node: node.into(),
+            outcome,
+            transcript,
+            took: began.elapsed(),
+        }
     }
 
     fn require(&self, attempt: &Attempt) -> Result<(), Surprise> {

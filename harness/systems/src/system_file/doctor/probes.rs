@@ -1,4 +1,4 @@
-//! Tries the probes: `ready`, `leader`, `digest`, `status` and `key_leader`.
+//! Tries the probes: `ready`, `rejoined`, `leader`, `digest`, `status` and `key_leader`.
 
 use faultline_spec::template::Expression;
 use tokio::time::{Instant, sleep};
@@ -43,8 +43,36 @@ impl Doctor<'_> {
         Err(surprise.advise("The probe must keep succeeding while the node works."))
     }
 
+    /// Waits until each of some nodes passes the probe `rejoined`.
+    pub(super) async fn try_rejoined(&self, nodes: &[String]) -> Result<(), Surprise> {
+        let Some(probe) = &self.system.file.rejoined else { return Ok(()) };
+        let deadline = Instant::now() + ELECTION_PATIENCE;
+        for node in nodes {
+            let (result, mut transcript) = loop {
+                let (result, transcript) = Transcript::of(self.system.has_rejoined(node)).await;
+                if result.is_ok() || Instant::now() >= deadline {
+                    break (result, transcript);
+                }
+                sleep(PAUSE).await;
+            };
+            add_rule(&mut transcript, "when", probe.rules.when.as_ref());
+            let word = if result.is_ok() { "has rejoined" } else { "has not rejoined" };
+            self.step(format!("rejoined: probe {node}"), transcript, word.into());
+            result.map_err(|why| {
+                Surprise::new(&["rejoined"], format!("{node} does not count as rejoined: {why}"))
+                    .advise("The probe must succeed on every node of a healthy cluster.")
+            })?;
+        }
+        Ok(())
+    }
+
     /// Waits until one node leads, or several if the system has shards.
     pub(super) async fn try_leader(&mut self) -> Result<(), Surprise> {
+        let is_cluster = self.system.nodes.layout().voters().len() > 1;
+        if is_cluster && matches!(self.system.file.leader, Leadership::Untold) {
+            let advice = "add a probe `leader`, or `leader: none`, or a gate cannot pass";
+            self.note(format!("the file does not say which node leads: {advice}"));
+        }
         let Leadership::Sources(sources) = &self.system.file.leader else { return Ok(()) };
         let deadline = Instant::now() + ELECTION_PATIENCE;
         let mut roles = self.roles().await;

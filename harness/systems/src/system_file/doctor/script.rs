@@ -15,8 +15,9 @@ use crate::system_file::file::SystemFile;
 
 /// The value that is written. It is no status, term or revision, so it stands out in a response.
 pub(super) const WRITTEN: i64 = 4242;
-/// The keys of one kind: for the leader, for a `cas`, and for a follower's write and read.
-const KEYS_PER_KIND: u32 = 4;
+/// The keys of one kind: for the leader, an overwrite and a `cas`, and for a follower's write and
+/// read.
+const KEYS_PER_KIND: u32 = 5;
 /// How many generated operations are searched for one of each name.
 const GENERATED_MAX: usize = 1_000;
 const LEASE_TIME: Duration = Duration::from_secs(5);
@@ -125,6 +126,26 @@ impl Subject {
         Some(Operation::on(key, action))
     }
 
+    /// Returns the trials that write a second register twice, if the client `performs` them.
+    pub(super) fn overwrite(
+        &self,
+        keys: &mut Keys,
+        performs: impl Fn(&str) -> bool,
+    ) -> Option<[Trial; 4]> {
+        if self.kind != ObjectKind::Register || !performs("read") || !performs("write") {
+            return None;
+        }
+        let key = keys.unused();
+        let second = WRITTEN - 1;
+        let replace = Operation::on(&key, Action::Write(second));
+        Some([
+            Trial::new("read a second key", self.read(&key)?, Expected::Nothing),
+            Trial::new("write that one", self.write(&key)?, Expected::Success),
+            Trial::new("overwrite it", replace, Expected::Success),
+            Trial::new("read the new value", self.read(&key)?, Expected::Value(json!(second))),
+        ])
+    }
+
     /// Returns the other operations of the kind. They follow the write of `key` and its read, which
     /// returned `read`.
     pub(super) fn others(&self, key: &str, read: &Value, keys: &mut Keys) -> Vec<Trial> {
@@ -203,7 +224,8 @@ impl Trial {
     /// Whether another attempt after this outcome leaves the results of later trials as they are.
     pub(super) fn may_repeat(&self, outcome: &Outcome) -> bool {
         let only_reads =
-            matches!(self.expected, Expected::Nothing | Expected::Written | Expected::Response);
+            matches!(self.expected, Expected::Nothing | Expected::Written | Expected::Response)
+                || matches!(self.operation.action, Action::Read { .. });
         let is_idempotent = matches!(
             self.operation.action,
             Action::Write(_) | Action::Insert { .. } | Action::FillAccounts { .. }

@@ -45,6 +45,9 @@ pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
             ask("leader", request, &[&rules.leads, &rules.term], &scope);
         }
     }
+    if let Some(Asked { request, rules }) = &file.rejoined {
+        ask("rejoined", request, &[&rules.when], &scope);
+    }
     if let Some(Asked { request, rules }) = &file.digest {
         ask("digest", request, &[&Some(rules.value.clone()), &rules.index], &scope);
     }

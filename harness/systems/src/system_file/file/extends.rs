@@ -16,9 +16,10 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
         forget_replaced_clients(&mut inherited, own);
     }
     forget_unreachable_snapshots(&mut inherited, &all);
-    // It speaks to the programs and ports of the built-in nodes.
+    // They speak to the programs and ports of the built-in nodes.
     if has_own_nodes(&all) {
         inherited.remove("transfer");
+        inherited.remove("rejoined");
     }
     inherited.retain(|key, _| key != "name" && !all.contains_key(key));
     if inherited.is_empty() {

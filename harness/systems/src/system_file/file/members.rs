@@ -12,7 +12,9 @@ use super::request::{Asked, HookRules, Request};
 pub(crate) struct MemberRules {
     /// How the system names the member.
     pub(crate) id: Option<Asked<IdRules>>,
+    /// The request that adds the member to the cluster.
     pub(crate) add: Asked<HookRules>,
+    /// The request that removes it.
     pub(crate) remove: Asked<HookRules>,
 }
 

@@ -51,7 +51,7 @@ use self::key_leader::KeyLeaderRules;
 use self::members::MemberRules;
 pub(crate) use self::node::{NodeSpec, StartOrder, Tmp};
 use self::recover::RecoverRules;
-use self::request::{Asked, Request};
+use self::request::{Asked, HookRules, Request};
 use self::roles::Roles;
 pub use self::search::{SearchRules, Snapshots, lists_peers};
 use self::setup::Step;
@@ -97,6 +97,9 @@ pub struct SystemFile {
     pub nodes: Vec<ExistingNode>,
     /// When a node is ready. Optional if each role has its own.
     ready: Option<Asked<ReadyRules>>,
+    /// When a node has caught up with the others after a fault. A gate waits for that before its
+    /// next fault. Unlike `ready`, it need not hold while other nodes are down.
+    pub(crate) rejoined: Option<Asked<HookRules>>,
     /// Steps that run in order when the nodes are ready.
     #[serde(default)]
     pub(crate) setup: Vec<Step>,
@@ -398,6 +401,11 @@ impl SystemFile {
         }
         let roles = self.roles.with_nodes(nodes);
         roles.iter().filter(|role| role.votes).map(|role| role.nodes.len()).sum()
+    }
+
+    /// Whether the file says when a node has rejoined.
+    pub fn tells_rejoin(&self) -> bool {
+        self.rejoined.is_some()
     }
 
     /// Whether the file says who leads.

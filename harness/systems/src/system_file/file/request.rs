@@ -177,6 +177,7 @@ impl<R: JsonSchema> JsonSchema for Asked<R> {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HookRules {
+    /// Whether the response means yes; by default any that is not an error.
     pub(crate) when: Option<Expression>,
 }
 

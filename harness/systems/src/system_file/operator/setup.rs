@@ -7,7 +7,7 @@ use faultline_spec::workload::duration_words;
 use tokio::time::Instant;
 
 use crate::SetupError;
-use crate::system_file::file::request::{Asked, Request};
+use crate::system_file::file::request::{Asked, HookRules, Request};
 use crate::system_file::file::setup::{Action, RETRY_PAUSE, Step};
 use crate::system_file::file::{SystemFile, response};
 use crate::system_file::nodes::Nodes;
@@ -52,7 +52,27 @@ impl Step {
         rules.evaluate(&response.map_err(|error| error.to_string())?).map(drop)
     }
 
-    async fn run(
+    /// Checks the response to its request, and stores what the step keeps.
+    pub(crate) fn accept(
+        &self,
+        rules: &HookRules,
+        response: &Scope,
+        nodes: &Nodes,
+        file: &SystemFile,
+    ) -> Result<(), String> {
+        match rules.evaluate(response) {
+            Ok(_) => self.keep.store(response, nodes.kept(), &file.text),
+            Err(why) if !self.may_be_secret(response) => Err(why),
+            Err(_) => Err("`when` does not hold for the response, which may be secret".into()),
+        }
+    }
+
+    /// Whether a response may have values that the step should keep.
+    pub(crate) fn may_be_secret(&self, response: &Scope) -> bool {
+        !self.keep.is_empty() && !response::is_error(response)
+    }
+
+    pub(crate) async fn run(
         &self,
         number: usize,
         scope: &Scope,
@@ -61,13 +81,7 @@ impl Step {
     ) -> Result<(), String> {
         match &self.action {
             Action::Request(Asked { request, rules }) => {
-                let accept = |response: &Scope| match rules.evaluate(response) {
-                    Ok(_) => self.keep.store(response, nodes.kept(), &file.text),
-                    Err(why) if self.keep.is_empty() || response::is_error(response) => Err(why),
-                    Err(_) => {
-                        Err("`when` does not hold for the response, which may be secret".into())
-                    }
-                };
+                let accept = |response: &Scope| self.accept(rules, response, nodes, file);
                 let needs_body = false; // A step has effects, so a response is never fetched twice.
                 retry(nodes.launcher(), request, scope, self.within, needs_body, accept).await
             }

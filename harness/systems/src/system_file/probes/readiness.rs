@@ -21,6 +21,9 @@ use crate::system_file::file::{ReadyRules, SystemFile, response};
 use crate::system_file::nodes::Nodes;
 use crate::system_file::nodes::requester::{READY_PAUSE, Requester, asked, default_timeout};
 
+/// How long the probe `rejoined` may take. A server may ask its peers before it responds.
+const REJOINED_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The readiness of all nodes.
 #[derive(Debug)]
 pub(crate) struct Readiness {
@@ -97,6 +100,17 @@ impl Readiness {
         let incarnation = lock(&self.starts).get(node).map_or(0, |start| start.incarnation);
         matches!(self.prober.file.ready_of(node).request, Request::Log(_))
             || self.prober.probe(&mut self.prober.requester(), node, incarnation).await.is_ok()
+    }
+
+    /// Sends the probe `rejoined` to a node, if it votes. A gateway has no data to catch up on.
+    pub(crate) async fn has_rejoined(&self, node: &str) -> Result<(), String> {
+        let Prober { file, nodes, .. } = &*self.prober;
+        let probe = file.rejoined.as_ref().filter(|_| nodes.layout().votes(&node.into()));
+        let Some(Asked { request, rules }) = probe else { return Ok(()) };
+        let incarnation = lock(&self.starts).get(node).map_or(0, |start| start.incarnation);
+        let scope = nodes.ready_scope(node, incarnation);
+        let response = self.prober.requester().ask(request, &scope, REJOINED_TIMEOUT).await;
+        rules.evaluate(&response.map_err(|error| error.to_string())?).map(drop)
     }
 
     /// Waits until all nodes with this `ready` section give the same response to it.

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use faultline_base::random::{Random, stream};
-use faultline_systems::load::{Draft, GateStep};
+use faultline_systems::load::Draft;
 
 use crate::run::oracle::script::{Kinds, Millis, between, one_of};
 
@@ -145,17 +145,10 @@ impl Script {
         let nodes = if self.cluster == Cluster::Single { 1 } else { 3 };
         let rate = format!("{}/s", self.rate);
         let Schedule::Timed { clients, routing, keys, faults, duration } = &self.schedule else {
-            let mut gate = Draft {
-                system: system.into(),
-                file: Draft::system_file(system, path),
-                nodes: Some(nodes),
-                kind: "register".into(),
-                rate,
-                duration: None,
-                steps: Vec::new(),
-                avoids_cas: true,
-            };
-            gate.steps = GateStep::all(gate.topology());
+            let draft = Draft::of_system(system, Draft::system_file(system, path), Some(nodes));
+            let guarantees = draft.topology().guarantees();
+            let gate =
+                Draft { kind: "register".into(), rate, guarantees, avoids_cas: true, ..draft };
             return gate.text();
         };
         let rules = Vec::from_iter(faults.iter().map(|(time, fault)| {

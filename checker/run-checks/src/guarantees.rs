@@ -1,0 +1,170 @@
+//! The check `guarantees`: where the rules of a guarantee wait for the system, it serves within the
+//! limits of the gate.
+//!
+//! For example, a user's guarantee cuts off two of three nodes and waits for writes. `progress`
+//! demands none then, because no majority is healthy. But this system has promised them.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use checker_base::history::{Event, History};
+use checker_base::nemesis::{FaultLine, Note};
+use checker_base::quantiles::duration;
+use checker_base::report::{CheckReport, Outage, Violation, fingerprint};
+use checker_base::text::{counted, printable, seconds};
+use checker_base::verdict::Verdict;
+use checker_timeline::host::Host;
+use checker_timeline::leaders::Leaders;
+use checker_timeline::operator;
+use checker_timeline::plan::{GuaranteePlan, RunPlan};
+use checker_timeline::responses::is_served;
+
+/// Name of the check.
+pub const NAME: &str = "guarantees";
+
+/// The time in which a guarantee was tested: from its first rule until the next guarantee begins,
+/// or the final reads do. So it includes the recovery from its faults.
+pub struct Turn<'a> {
+    pub guarantee: &'a GuaranteePlan,
+    pub time: Range<u64>,
+}
+
+/// Lists the turns of the guarantees that have begun, in order.
+pub fn turns<'a>(history: &History, plan: &'a RunPlan) -> Vec<Turn<'a>> {
+    let end = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
+    let mut turns: Vec<Turn<'a>> = Vec::new();
+    for line in Note::RuleStarted.lines(history) {
+        let rule = FaultLine::of(line).rule().unwrap_or_default();
+        let Some(guarantee) = plan.guarantees.iter().find(|it| it.rules.contains(&rule)) else {
+            continue;
+        };
+        match turns.last_mut() {
+            Some(last) if last.guarantee == guarantee => continue,
+            Some(last) => last.time.end = line.time,
+            None => {}
+        }
+        turns.push(Turn { guarantee, time: line.time..end });
+    }
+    turns
+}
+
+/// Checks the waits of the turns that `needs_look` selects, and that all guarantees were played.
+/// Returns nothing if the run is no gate.
+pub fn check(
+    history: &History,
+    plan: &RunPlan,
+    host: &Host,
+    needs_look: impl Fn(&Turn<'_>) -> bool,
+) -> Option<CheckReport> {
+    if plan.guarantees.is_empty() {
+        return None;
+    }
+    let turns = turns(history, plan);
+    let waits = Waits { history, plan, host };
+    let selected = turns.iter().filter(|turn| needs_look(turn));
+    let violations = Vec::from_iter(selected.filter_map(|turn| waits.violation_in(turn)));
+    if let Some(first) = violations.first() {
+        return Some(CheckReport::invalid(NAME, first.summary.clone(), violations));
+    }
+
+    let hindered = plan.guarantees.iter().find_map(|it| Some((&it.name, it.obstacle.as_ref()?)));
+    let (verdict, detail) = match (hindered, first_unplayed(plan, &turns)) {
+        (Some((name, obstacle)), _) => {
+            (Verdict::Unknown, format!("{name} cannot pass: {obstacle}"))
+        }
+        (None, Some(it)) => (Verdict::Unknown, format!("the run ended before {}", it.name)),
+        (None, None) => (Verdict::Valid, format!("{} played", counted(turns.len(), "guarantee"))),
+    };
+    Some(CheckReport::new(NAME, verdict, detail))
+}
+
+/// Returns the first guarantee that has rules, and whose turn never came.
+pub fn first_unplayed<'a>(plan: &'a RunPlan, turns: &[Turn<'_>]) -> Option<&'a GuaranteePlan> {
+    let mut with_rules = plan.guarantees.iter().filter(|guarantee| !guarantee.rules.is_empty());
+    with_rules.find(|guarantee| turns.iter().all(|turn| turn.guarantee != *guarantee))
+}
+
+/// Whether a line says that a step or a rule has waited in vain.
+pub fn is_expired_wait(line: &Event) -> bool {
+    let wait = FaultLine::of(line);
+    Note::NoRecovery.is(line)
+        || Note::Waited.is(line) && wait.missed().is_some() && wait.cut_short().is_none()
+}
+
+struct Waits<'a> {
+    history: &'a History,
+    plan: &'a RunPlan,
+    host: &'a Host,
+}
+
+impl Waits<'_> {
+    fn violation_in(&self, turn: &Turn<'_>) -> Option<Violation> {
+        let lines = self.history.nemesis().iter().filter(|line| turn.time.contains(&line.time));
+        lines.filter(|line| is_expired_wait(line)).find_map(|line| self.violation(turn, line))
+    }
+
+    fn violation(&self, turn: &Turn<'_>, line: &Event) -> Option<Violation> {
+        let wait = FaultLine::of(line);
+        let waited = wait.waited_ns()?;
+        let time = line.time.saturating_sub(waited)..line.time;
+        let limit = self.limit_of(line).filter(|limit| waited >= *limit)?;
+        let is_excused = self.host.mostly_slow(time.start, time.end).is_some()
+            || operator::was_needed(self.history, time.start, time.end);
+        // A line about one node has the answer of its probe `rejoined` as evidence.
+        if is_excused || line.node.is_none() && !self.is_unserved(&time, self.excluded(line)) {
+            return None;
+        }
+
+        let GuaranteePlan { name, promise, .. } = turn.guarantee;
+        let summary = format!(
+            "in {name}, the system did not serve for {} from {}; the limit is {}",
+            duration(waited),
+            seconds(time.start),
+            duration(limit)
+        );
+        let missed = printable(wait.missed()?);
+        let steps = vec![format!("The gate promises: {promise}"), format!("But: {missed}.")];
+        let violation =
+            Violation::new(fingerprint!("{name} did not serve in time"), summary, steps);
+        Some(violation.at(time.end).with_outage(Outage::during(time)))
+    }
+
+    /// Returns the limit that the gate states for a wait. Without one, no system is called broken.
+    fn limit_of(&self, line: &Event) -> Option<u64> {
+        if Note::NoRecovery.is(line) {
+            return self.plan.expect.recovers_within;
+        }
+        let is_for_writes = !FaultLine::of(line).event()["served"].is_null();
+        Some(self.plan.expect.progress.filter(|_| is_for_writes)?.within_ns)
+    }
+
+    /// Returns the node whose writes do not count for a wait.
+    fn excluded<'a>(&'a self, line: &'a Event) -> Option<&'a str> {
+        let target = FaultLine::of(line).event()["served"]["without"].as_str()?;
+        let Some(name) = target.strip_prefix('$') else { return Some(target) };
+        let mut earlier = Note::Named.lines(self.history).filter(|named| named.time <= line.time);
+        earlier.rfind(|named| FaultLine::of(named).name() == Some(name))?.node.as_deref()
+    }
+
+    /// Whether no write succeeded in a time, although clients tried the leader, or else every node.
+    /// A write without a node has a client that chooses the nodes itself.
+    fn is_unserved(&self, time: &Range<u64>, excluded: Option<&str>) -> bool {
+        let counts = |node: Option<&str>| node.is_none() || node != excluded;
+        let mut tried = BTreeSet::new();
+        for write in self.history.views().filter(|it| time.contains(&it.invoked_time())) {
+            if !self.plan.demands.tests_writing(&write) || !counts(write.node()) {
+                continue;
+            }
+            if is_served(&write) && write.completed_time() <= Some(time.end) {
+                return false;
+            }
+            tried.insert(write.node());
+        }
+        let leaders = Leaders::of(self.history);
+        let leader = leaders.at(time.end).map(String::as_str);
+        let mut nodes = self.plan.nodes.iter().map(|node| Some(node.as_str()));
+        tried.contains(&None)
+            || tried.contains(&leader)
+            || !tried.is_empty() && nodes.all(|node| !counts(node) || tried.contains(&node))
+    }
+}

@@ -1,0 +1,166 @@
+//! Gives each guarantee of a gate its own result.
+//!
+//! For example, no write succeeds while the leader's disk hangs. That fails `survives-hung-disk`,
+//! and the guarantees after it can still pass. After a stale read they cannot, because the checks
+//! stop at the first violation of each key.
+//!
+//! The results only divide the verdict of the run: the worst of them is that verdict.
+
+mod doubts;
+
+use checker_base::history::History;
+use checker_base::nemesis::{FaultLine, Note};
+use checker_base::report::CheckReport;
+use checker_base::verdict::Verdict;
+use checker_run_checks::guarantees::{self, Turn};
+use checker_timeline::host::Host;
+use checker_timeline::plan::{GuaranteePlan, RunPlan};
+use serde::{Deserialize, Serialize};
+
+use self::doubts::Evidence;
+use super::judgement::Judgement;
+use crate::checks::Class;
+
+/// The rows for what belongs to no guarantee, with their promises.
+const WARM_UP: [&str; 2] = ["warm-up", "The system works before its guarantees are tested."];
+const FINAL_CHECKS: [&str; 2] = ["final-checks", "The system and its data are whole in the end."];
+
+/// An entry of `guarantees` in `verdict.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GuaranteeResult {
+    /// The name of the guarantee, or else `warm-up` or `final-checks`.
+    pub name: String,
+    /// What the system promises.
+    pub promise: String,
+    /// Whether it has kept that promise.
+    pub verdict: Verdict,
+    /// The reason, or for a pass how long the outages were.
+    pub detail: String,
+}
+
+/// A violation, and when it was seen.
+struct Finding {
+    /// The end of time if only the end of the run shows it.
+    time: u64,
+    text: String,
+    /// Whether the system was wrong, and not only unavailable.
+    is_of_safety: bool,
+}
+
+/// Adds the check `guarantees` to the verdict of a gate, and then the result of each guarantee.
+pub(super) fn add(verdict: &mut Judgement, history: &History, plan: &RunPlan, host: &Host) {
+    let turns = guarantees::turns(history, plan);
+    let found = findings(&verdict.checks);
+    // What excuses another check, such as a mistake in the system file, excuses this one too.
+    let has_excuse = verdict.checks.iter().any(|check| {
+        check.is_exempt() && Class::of(check) == Class::Outage
+            || check.attachments.doubts_system_file
+    });
+    let is_unexplained = |turn: &Turn<'_>| !has_excuse && first_in(&found, turn).is_none();
+    let Some(report) = guarantees::check(history, plan, host, is_unexplained) else { return };
+    verdict.checks.push(report);
+    verdict.merge_checks();
+
+    let evidence = Evidence { verdict, history, plan, turns: &turns };
+    verdict.guarantees = results(&evidence, &findings(&verdict.checks));
+}
+
+/// Lists all violations, the earliest first.
+fn findings(checks: &[CheckReport]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for check in checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
+        let is_of_safety = !Class::of(check).is_about_availability();
+        let mut violations =
+            Vec::from_iter(check.violations.iter().map(|it| (it.time, &it.summary)));
+        if violations.is_empty() {
+            violations.push((None, &check.detail));
+        }
+        for (time, summary) in violations {
+            let text = format!("{}: {summary}", check.name);
+            findings.push(Finding { time: time.unwrap_or(u64::MAX), text, is_of_safety });
+        }
+    }
+    findings.sort_by_key(|finding| finding.time);
+    findings
+}
+
+/// Returns the violation that a guarantee is reported with. Wrong data weighs more than an outage.
+fn first_in<'a>(findings: &'a [Finding], turn: &Turn<'_>) -> Option<&'a Finding> {
+    let own = findings.iter().filter(|finding| turn.time.contains(&finding.time));
+    own.min_by_key(|finding| !finding.is_of_safety)
+}
+
+fn results(evidence: &Evidence<'_>, findings: &[Finding]) -> Vec<GuaranteeResult> {
+    let Evidence { plan, turns, .. } = *evidence;
+    let begin = turns.first().map_or(u64::MAX, |turn| turn.time.start);
+    let end = turns.last().map_or(u64::MAX, |turn| turn.time.end);
+    let broken_at = findings.iter().find(|it| it.is_of_safety).map_or(u64::MAX, |it| it.time);
+
+    let mut results = Vec::new();
+    if let Some(finding) = findings.first().filter(|finding| finding.time < begin) {
+        results.push(GuaranteeResult::new(WARM_UP, Verdict::Invalid, finding.text.clone()));
+    }
+    for guarantee in plan.guarantees.iter().filter(|it| !it.is_left_out()) {
+        let (verdict, detail) = result_of(guarantee, evidence, findings, broken_at);
+        results.push(GuaranteeResult::new([&guarantee.name, &guarantee.promise], verdict, detail));
+    }
+
+    // After a violation of safety, the end of the run shows nothing new.
+    if broken_at >= end {
+        if let Some(finding) = findings.iter().find(|finding| finding.time >= end) {
+            results.push(GuaranteeResult::new(
+                FINAL_CHECKS,
+                Verdict::Invalid,
+                finding.text.clone(),
+            ));
+        } else if let Some(doubt) = evidence.doubt_at_end() {
+            results.push(GuaranteeResult::new(FINAL_CHECKS, Verdict::Unknown, doubt));
+        }
+    }
+    results
+}
+
+fn result_of(
+    guarantee: &GuaranteePlan,
+    evidence: &Evidence<'_>,
+    findings: &[Finding],
+    broken_at: u64,
+) -> (Verdict, String) {
+    let alone = format!("test it with --only {}", guarantee.name);
+    let Some(turn) = evidence.turns.iter().find(|turn| turn.guarantee == guarantee) else {
+        let why = match &guarantee.obstacle {
+            Some(obstacle) if guarantee.rules.is_empty() => format!("not played: {obstacle}"),
+            _ => format!("not played, because the run ended before its turn; {alone}"),
+        };
+        return (Verdict::Unknown, why);
+    };
+    if broken_at < turn.time.start {
+        return (Verdict::Unknown, format!("it follows a violation of safety; {alone}"));
+    }
+    if let Some(finding) = first_in(findings, turn) {
+        return (Verdict::Invalid, finding.text.clone());
+    }
+    match guarantee.obstacle.clone().or_else(|| evidence.doubt_about(turn)) {
+        Some(doubt) => (Verdict::Unknown, doubt),
+        None => (Verdict::Valid, figures(evidence, turn)),
+    }
+}
+
+/// Says how long writes stopped at most, and how long the last node took to return after a heal.
+fn figures(evidence: &Evidence<'_>, turn: &Turn<'_>) -> String {
+    let outage = evidence.incidents(turn).filter_map(|incident| incident.write_gap_ns).max();
+    let returns = evidence.lines(turn).filter(|line| Note::Rejoined.is(line));
+    let slowest = returns.filter_map(|line| FaultLine::of(line).waited_ns()).max();
+    let mut figures = Vec::new();
+    for (what, time) in [("longest outage", outage), ("all nodes back after", slowest)] {
+        figures.extend(time.map(|time| format!("{what} {:.1} s", time as f64 / 1e9)));
+    }
+    figures.join("; ")
+}
+
+impl GuaranteeResult {
+    fn new([name, promise]: [&str; 2], verdict: Verdict, detail: String) -> Self {
+        Self { name: name.into(), promise: promise.into(), verdict, detail }
+    }
+}

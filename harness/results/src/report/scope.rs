@@ -1,0 +1,82 @@
+//! Says what a run has tested and what it has left open, so that nobody reads more into a pass.
+
+use checker::analysis::{Class, Judgement};
+use checker::verdict::Verdict;
+use faultline_base::console::counted;
+use faultline_base::run_directory::RunInfo;
+
+/// The faults that every deployment meets, each with the kinds that test it.
+const COMMON_FAULTS: [(&str, &[&str]); 6] = [
+    ("partition", &["partition"]),
+    ("crash", &["kill", "restart", "power_loss"]),
+    ("pause", &["pause"]),
+    ("disk fault", &["disk"]),
+    ("power loss", &["power_loss"]),
+    ("clock skew", &["clock"]),
+];
+
+/// Returns the lines `tested` and `open` of a pass, each with its label.
+pub(super) fn scope(info: Option<&RunInfo>, verdict: &Judgement) -> Vec<(&'static str, String)> {
+    let Some(info) = info.filter(|_| verdict.verdict == Verdict::Valid) else { return Vec::new() };
+    let mut lines = vec![("tested", tested(info, verdict))];
+    let open = open(info, verdict);
+    if !open.is_empty() {
+        lines.push(("open", open.join("; ")));
+    }
+    lines
+}
+
+/// `etcd, 3 nodes; register: linearizable`
+fn tested(info: &RunInfo, verdict: &Judgement) -> String {
+    let plan = &info.plan;
+    let system = if info.system.is_empty() { &info.workload } else { &info.system };
+    let nodes = counted(plan.nodes.len(), if plan.simulated { "simulated node" } else { "node" });
+    let named = verdict.checks.iter().filter(|check| plan.checks.contains(&check.name));
+    let of_history = named.filter(|check| Class::of(check) == Class::Safety);
+    let mut consistency = Vec::from_iter(of_history.map(|check| check.name.as_str())).join(", ");
+    if consistency.is_empty() {
+        consistency = "no check of consistency".into();
+    }
+    if consistency == plan.model {
+        return format!("{system}, {nodes}; {consistency}");
+    }
+    format!("{system}, {nodes}; {}: {consistency}", plan.model)
+}
+
+fn open(info: &RunInfo, verdict: &Judgement) -> Vec<String> {
+    let mut open = Vec::new();
+    let left_out = info.plan.guarantees.iter().filter(|guarantee| guarantee.is_left_out());
+    let left_out = Vec::from_iter(left_out.map(|guarantee| guarantee.name.as_str()));
+    if !left_out.is_empty() {
+        open.push(format!("--only left out {}", left_out.join(", ")));
+    }
+
+    let mut untested = Vec::new();
+    for (name, kinds) in COMMON_FAULTS {
+        if !verdict.faults.iter().any(|it| it.effective && kinds.contains(&it.kind.as_str())) {
+            untested.push(name);
+        }
+    }
+    if !untested.is_empty() {
+        open.push(format!("no {}", untested.join(", no ")));
+    }
+    open
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{info, run_verdict};
+    use super::*;
+
+    #[test]
+    fn pass_names_its_system_its_check_and_the_faults_that_it_lacked() {
+        let mut info = info();
+        info.plan.model = "register".into();
+        info.plan.checks = vec!["linearizable".into()];
+        info.plan.simulated = true;
+        let lines = scope(Some(&info), &run_verdict(Verdict::Valid));
+        assert_eq!(lines[0].1, "raft, 2 simulated nodes; register: linearizable");
+        assert!(lines[1].1.starts_with("no crash, no pause,"), "{lines:?}");
+        assert!(scope(Some(&info), &run_verdict(Verdict::Invalid)).is_empty());
+    }
+}

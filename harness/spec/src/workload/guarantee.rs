@@ -1,0 +1,118 @@
+//! A guarantee: a promise of the system, with the rules that test it.
+//!
+//! `gate.rs` moves the rules of each guarantee to `faults` when a workload is read.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::expect::Progress;
+use super::rule::{FaultRule, RawRule};
+use super::shape::Workload;
+use super::syntax::WorkloadSyntax;
+use super::trigger::Trigger;
+use crate::shipped;
+use crate::yaml::{self, Diagnostics};
+
+/// The directory of the built-in guarantees, below `workloads/`.
+const DIRECTORY: &str = "guarantees/";
+/// How long a step waits for writes or for a node if the gate states no limit.
+pub const DEFAULT_WAIT: Duration = Duration::from_secs(45);
+/// A step waits so much longer than `progress` allows, so that this check sees the outage.
+const MARGIN: Duration = Duration::from_secs(5);
+
+/// A promise of the system, with the rules that test it.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Guarantee {
+    /// Its name in reports and for `--only`; defaults to that of its file. A name without a
+    /// `promise` means a built-in guarantee (`faultline list guarantees`).
+    #[serde(default)]
+    pub name: String,
+    /// In a gate: the file that has the other keys.
+    #[serde(default)]
+    pub file: Option<PathBuf>,
+    /// What the system promises, in a sentence.
+    #[serde(default)]
+    pub promise: String,
+    /// The fewest voting nodes with which a system can keep the promise.
+    #[serde(default)]
+    pub min_nodes: usize,
+    /// The rules that test it, each with `after: recovery`.
+    #[serde(default)]
+    #[schemars(with = "Vec<RawRule>")]
+    pub faults: Vec<FaultRule>,
+    /// Why its rules are not played, which makes it unknown. A run adds this if its machine lacks a
+    /// fault.
+    #[serde(default)]
+    pub not_played: Option<String>,
+    /// Why its rules test less than it promises, which makes it unknown too.
+    #[serde(skip)]
+    pub weakness: Option<String>,
+}
+
+impl Guarantee {
+    /// Lists the names of the built-in guarantees.
+    pub fn built_in_names() -> Vec<&'static str> {
+        shipped::names().filter_map(|name| name.strip_prefix(DIRECTORY)).collect()
+    }
+
+    /// Returns the file of a built-in guarantee.
+    pub fn built_in_text(name: &str) -> Option<&'static str> {
+        shipped::original(&Path::new(DIRECTORY).join(name))
+    }
+
+    /// Returns a built-in guarantee.
+    pub fn built_in(name: &str) -> Option<Self> {
+        let guarantee = Self::parse(name.as_ref(), Self::built_in_text(name)?);
+        Some(Self { name: name.into(), ..guarantee.expect("a test reads them all") })
+    }
+
+    /// Parses the file of a guarantee. `path` is used in messages.
+    pub fn parse(path: &Path, text: &str) -> Result<Self, Diagnostics> {
+        yaml::parse_as(&WorkloadSyntax::GUARANTEE, path, text).map(|(guarantee, _)| guarantee)
+    }
+}
+
+impl Workload {
+    /// Iterates over the rules that test a guarantee.
+    pub fn rules_of<'a>(&'a self, guarantee: &'a Guarantee) -> impl Iterator<Item = &'a FaultRule> {
+        let is_own = |rule: &&FaultRule| rule.guarantee.as_ref() == Some(&guarantee.name);
+        self.faults.iter().filter(is_own)
+    }
+
+    /// Gives the limits of the gate to the steps of guarantees that wait for the system, unless
+    /// they have their own.
+    pub fn limit_waits(&mut self) {
+        let for_writes = match self.expect.progress {
+            Progress::On { within: Some(limit), .. } => limit + MARGIN,
+            Progress::On { within: None, .. } | Progress::Off => DEFAULT_WAIT,
+        };
+        let for_nodes = self.expect.recovers_within.unwrap_or(DEFAULT_WAIT);
+        let rules = self.faults.iter_mut().filter(|rule| rule.guarantee.is_some());
+        for step in rules.flat_map(|rule| &mut rule.steps) {
+            let limit = if let Some(Trigger::Ready(_)) = step.on { for_nodes } else { for_writes };
+            if step.on.is_some() {
+                step.within.get_or_insert(limit);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn built_in_guarantee_has_a_sentence_and_rules_that_follow_each_other() {
+        let names = Guarantee::built_in_names();
+        assert!(names.contains(&"fails-over"));
+        for name in names {
+            let Guarantee { promise, faults, .. } = Guarantee::built_in(name).unwrap();
+            assert!(promise.ends_with('.') && !faults.is_empty(), "{name}");
+            assert!(faults.iter().all(|rule| rule.when.is_chained()), "{name}");
+        }
+    }
+}

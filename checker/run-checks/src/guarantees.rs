@@ -27,11 +27,16 @@ pub const NAME: &str = "guarantees";
 pub struct Turn<'a> {
     pub guarantee: &'a GuaranteePlan,
     pub time: Range<u64>,
+    /// Whether all its rules have ended. The end of the run may cut a wait short.
+    pub is_complete: bool,
 }
 
 /// Lists the turns of the guarantees that have begun, in order.
 pub fn turns<'a>(history: &History, plan: &'a RunPlan) -> Vec<Turn<'a>> {
-    let end = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
+    let last_line = history.nemesis().last().map_or(0, |line| line.time + 1);
+    let end = history.phase("final-reads").map_or(last_line, |phase| phase.time);
+    let ended =
+        Vec::from_iter(Note::RuleEnded.lines(history).filter_map(|it| FaultLine::of(it).rule()));
     let mut turns: Vec<Turn<'a>> = Vec::new();
     for line in Note::RuleStarted.lines(history) {
         let rule = FaultLine::of(line).rule().unwrap_or_default();
@@ -43,7 +48,8 @@ pub fn turns<'a>(history: &History, plan: &'a RunPlan) -> Vec<Turn<'a>> {
             Some(last) => last.time.end = line.time,
             None => {}
         }
-        turns.push(Turn { guarantee, time: line.time..end });
+        let is_complete = guarantee.rules.iter().all(|rule| ended.contains(rule));
+        turns.push(Turn { guarantee, time: line.time..end, is_complete });
     }
     turns
 }
@@ -72,16 +78,17 @@ pub fn check(
         (Some((name, obstacle)), _) => {
             (Verdict::Unknown, format!("{name} cannot pass: {obstacle}"))
         }
-        (None, Some(it)) => (Verdict::Unknown, format!("the run ended before {}", it.name)),
+        (None, Some(it)) => (Verdict::Unknown, format!("the run ended before {} did", it.name)),
         (None, None) => (Verdict::Valid, format!("{} played", counted(turns.len(), "guarantee"))),
     };
     Some(CheckReport::new(NAME, verdict, detail))
 }
 
-/// Returns the first guarantee that has rules, and whose turn never came.
+/// Returns the first guarantee that has rules, and was not played to its end.
 pub fn first_unplayed<'a>(plan: &'a RunPlan, turns: &[Turn<'_>]) -> Option<&'a GuaranteePlan> {
     let mut with_rules = plan.guarantees.iter().filter(|guarantee| !guarantee.rules.is_empty());
-    with_rules.find(|guarantee| turns.iter().all(|turn| turn.guarantee != *guarantee))
+    with_rules
+        .find(|guarantee| !turns.iter().any(|it| it.guarantee == *guarantee && it.is_complete))
 }
 
 /// Whether a line says that a step or a rule has waited in vain.

@@ -8,9 +8,10 @@
 
 mod doubts;
 
+use checker_algorithms::linearizability;
 use checker_base::history::History;
 use checker_base::nemesis::{FaultLine, Note};
-use checker_base::report::CheckReport;
+use checker_base::report::{CheckReport, Violation};
 use checker_base::verdict::Verdict;
 use checker_run_checks::guarantees::{self, Turn};
 use checker_timeline::host::Host;
@@ -21,15 +22,19 @@ use self::doubts::Evidence;
 use super::judgement::Judgement;
 use crate::checks::Class;
 
-/// The rows for what belongs to no guarantee, with their promises.
-const WARM_UP: [&str; 2] = ["warm-up", "The system works before its guarantees are tested."];
-const FINAL_CHECKS: [&str; 2] = ["final-checks", "The system and its data are whole in the end."];
+/// The rows for what belongs to no guarantee, with their promises. No guarantee has such a name.
+const BEFORE: [&str; 2] = ["before them", "The system works until its guarantees are tested."];
+const FINAL_CHECKS: [&str; 2] = ["final checks", "The system and its data are whole in the end."];
+
+/// The time of a violation that has none of its own, because only the end of the run shows it.
+const AT_END: u64 = u64::MAX - 1;
+const NEVER: u64 = u64::MAX;
 
 /// An entry of `guarantees` in `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct GuaranteeResult {
-    /// The name of the guarantee, or else `warm-up` or `final-checks`.
+    /// The name of the guarantee, or else `before them` or `final checks`.
     pub name: String,
     /// What the system promises.
     pub promise: String,
@@ -41,7 +46,6 @@ pub struct GuaranteeResult {
 
 /// A violation, and when it was seen.
 struct Finding {
-    /// The end of time if only the end of the run shows it.
     time: u64,
     text: String,
     /// Whether the system was wrong, and not only unavailable.
@@ -72,17 +76,32 @@ fn findings(checks: &[CheckReport]) -> Vec<Finding> {
     for check in checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
         let is_of_safety = !Class::of(check).is_about_availability();
         let mut violations =
-            Vec::from_iter(check.violations.iter().map(|it| (it.time, &it.summary)));
+            Vec::from_iter(check.violations.iter().map(|it| (seen(check, it), &it.summary)));
         if violations.is_empty() {
             violations.push((None, &check.detail));
         }
         for (time, summary) in violations {
             let text = format!("{}: {summary}", check.name);
-            findings.push(Finding { time: time.unwrap_or(u64::MAX), text, is_of_safety });
+            findings.push(Finding { time: time.unwrap_or(AT_END), text, is_of_safety });
         }
     }
     findings.sort_by_key(|finding| finding.time);
     findings
+}
+
+/// Returns when a violation was first seen. A lost element of a queue is dated by its enqueue,
+/// which was no violation until a later operation of the proof missed it.
+fn seen(check: &CheckReport, violation: &Violation) -> Option<u64> {
+    if check.name != linearizability::NAME {
+        return violation.time;
+    }
+    violation
+        .operations
+        .iter()
+        .map(|operation| operation.completed)
+        .max()
+        .flatten()
+        .max(violation.time)
 }
 
 /// Returns the violation that a guarantee is reported with. Wrong data weighs more than an outage.
@@ -93,13 +112,13 @@ fn first_in<'a>(findings: &'a [Finding], turn: &Turn<'_>) -> Option<&'a Finding>
 
 fn results(evidence: &Evidence<'_>, findings: &[Finding]) -> Vec<GuaranteeResult> {
     let Evidence { plan, turns, .. } = *evidence;
-    let begin = turns.first().map_or(u64::MAX, |turn| turn.time.start);
-    let end = turns.last().map_or(u64::MAX, |turn| turn.time.end);
-    let broken_at = findings.iter().find(|it| it.is_of_safety).map_or(u64::MAX, |it| it.time);
+    let begin = turns.first().map_or(AT_END, |turn| turn.time.start);
+    let end = turns.last().map_or(AT_END, |turn| turn.time.end);
+    let broken_at = findings.iter().find(|it| it.is_of_safety).map_or(NEVER, |it| it.time);
 
     let mut results = Vec::new();
     if let Some(finding) = findings.first().filter(|finding| finding.time < begin) {
-        results.push(GuaranteeResult::new(WARM_UP, Verdict::Invalid, finding.text.clone()));
+        results.push(GuaranteeResult::new(BEFORE, Verdict::Invalid, finding.text.clone()));
     }
     for guarantee in plan.guarantees.iter().filter(|it| !it.is_left_out()) {
         let (verdict, detail) = result_of(guarantee, evidence, findings, broken_at);
@@ -140,6 +159,18 @@ fn result_of(
     }
     if let Some(finding) = first_in(findings, turn) {
         return (Verdict::Invalid, finding.text.clone());
+    }
+    if !turn.is_complete {
+        let doubt = evidence.doubt_about(turn).unwrap_or_else(|| "the run ended during it".into());
+        return (Verdict::Unknown, doubt);
+    }
+    let is_seen_only_at_end =
+        broken_at != NEVER && evidence.turns.iter().all(|it| it.time.end <= broken_at);
+    if is_seen_only_at_end {
+        return (
+            Verdict::Unknown,
+            format!("it may have caused what the final checks found; {alone}"),
+        );
     }
     match guarantee.obstacle.clone().or_else(|| evidence.doubt_about(turn)) {
         Some(doubt) => (Verdict::Unknown, doubt),

@@ -22,7 +22,7 @@ fn gate(guarantees: &str, more: &str) -> Place {
 
 /// Returns the stored results, as in `fails-over valid`.
 fn results(place: &Place) -> Vec<String> {
-    let verdict = place.json("runs/latest/verdict.json");
+    let verdict = place.json("verdict.json");
     let rows = verdict["guarantees"].as_array().unwrap().iter();
     rows.map(|row| format!("{} {}", row["name"], row["verdict"]).replace('"', "")).collect()
 }
@@ -35,7 +35,8 @@ fn outage_fails_only_its_own_guarantee_in_every_report() {
     assert!(place.read("runs/latest/summary.md").contains("| FAIL | alone | One node serves"));
     assert!(place.read("runs/latest/report.html").contains("<h2>Guarantees</h2>"));
 
-    check(&place, &["check", "runs/latest", "--full", "--junit", "a.xml"], 1, &["Guarantees"]);
+    check(&place, &["check", "runs/latest", "--full"], 1, &["Guarantees"]);
+    check(&place, &["report", "runs/latest", "--junit", "a.xml"], 0, &[]);
     let junit = place.read("a.xml");
     let case = junit.split("<testcase").find(|it| it.contains(r#"name="alone""#)).unwrap();
     assert!(case.contains("gate.guarantees") && case.contains("<failure"), "{case}");
@@ -43,9 +44,28 @@ fn outage_fails_only_its_own_guarantee_in_every_report() {
 
 #[test]
 fn system_is_not_called_broken_without_a_stated_limit() {
-    let place = gate("survives-crash, alone.yaml, fails-over", "");
+    let place = gate("survives-crash, alone.yaml, fails-over", "expect: { progress: off }");
     check(&place, &SIMULATE, 3, &["waited 45s in vain"]);
     assert_eq!(results(&place), ["survives-crash valid", "alone unknown", "fails-over valid"]);
+}
+
+#[test]
+fn guarantee_that_the_end_of_the_run_cuts_short_does_not_pass() {
+    let place = gate("alone.yaml", "duration: 8s\nexpect: { progress: 20s }");
+    check(&place, &[&SIMULATE[..], &["--set=clients.rate=50/s"]].concat(), 3, &[]);
+    assert_eq!(results(&place), ["alone unknown"]);
+}
+
+#[test]
+fn lost_data_fails_the_guarantee_that_lost_it_for_every_kind_of_object() {
+    for kind in ["register", "set-full", "queue"] {
+        let place = gate("{ draw: [survives-pause] }, survives-power-loss, survives-crash", LIMITS);
+        let set = format!("--set=workload={kind}");
+        check(&place, &[&SIMULATE[..], &[&set, "--plant=ack-before-fsync"]].concat(), 1, &[]);
+        let expected =
+            ["survives-pause valid", "survives-power-loss invalid", "survives-crash unknown"];
+        assert_eq!(results(&place), expected, "{kind}");
+    }
 }
 
 #[test]
@@ -67,9 +87,9 @@ fn run_replays_and_shrinks_without_the_file_of_its_guarantee() {
     let place = gate("survives-crash, alone.yaml", LIMITS);
     check(&place, &SIMULATE, 1, &[]);
     std::fs::remove_file(place.path().join("alone.yaml")).unwrap();
-    check(&place, &["replay", "runs/latest"], 1, &["in alone"]);
-    check(&place, &["shrink", "runs/latest", "-o", "small.yaml"], 0, &[]);
-    let small = place.read("small.yaml");
+    check(&place, &["simulate", "runs/latest/workload.yaml"], 1, &["in alone"]);
+    check(&place, &["shrink", "runs/latest"], 0, &[]);
+    let small = place.read("shrunk/gate.yaml");
     assert!(small.contains("alone") && !small.contains("survives-crash"), "{small}");
 }
 
@@ -116,6 +136,8 @@ fn mistakes_in_a_gate_are_named_with_their_line() {
             "`after: recovery`",
         ),
         ("fails-over", "faults: none", "must be a list of rules"),
+        ("", "", "list at least one guarantee"),
+        ("fails-over", "only: []", "name at least one guarantee"),
         ("fails-over", "only: [fails]", "no guarantee `fails`"),
     ] {
         check(&gate(guarantees, more), &["validate", "gate.yaml"], 2, &[words]);

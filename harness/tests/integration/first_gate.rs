@@ -1,7 +1,7 @@
 //! From the command line of a server to a gate: `new`, `doctor`, and mistakes in the system file.
 
 use test_support::scheduler::concurrently;
-use test_support::{Place, check, has_namespaces, installed, unwrapped};
+use test_support::{Place, check, has_namespaces, installed, signal, unwrapped};
 
 const NEW: [&str; 11] = [
     "new",
@@ -18,9 +18,10 @@ const NEW: [&str; 11] = [
 ];
 
 /// What `programs/json_store.py` needs in the generated file.
-const EDITS: [(&str, &str); 5] = [
+const EDITS: [(&str, &str); 6] = [
     ("ok: status in [200, 404]", "ok: status in [200, 404] and body.error is undefined"),
     ("ok: status in [200, 201, 204]", "ok: status == 200 and body.error is undefined"),
+    ("#fail: status == 307", "fail: body.error == 'not the leader'"),
     ("#fail: status == 307", "fail: body.error == 'not the leader'"),
     (r#"{ value: "{{ value }}" }"#, r#"{ value: "{{ value | string }}" }"#),
     ("#leader:\n#  http: {", "leader:\n  http: {"),
@@ -191,6 +192,12 @@ fn doctor_ends_with_the_checks_of_the_gate() {
 }
 
 #[test]
+fn doctor_asks_for_a_rule_if_most_outcomes_are_unknown() {
+    let Some(place) = place_with("fail: body.error == 'not the leader'", "") else { return };
+    check(&place, &["doctor", "system.yaml"], 3, &["add a rule `fail`"]);
+}
+
+#[test]
 fn doctor_tries_the_actions_of_an_operator() {
     let hooks = r#"hooks:
   fine: { command: ["true"] }
@@ -210,7 +217,7 @@ fn doctor_shows_each_step_of_the_setup_and_can_hold_the_cluster() {
     let doctor = place.start(&["doctor", "system.yaml", "--hold"]);
     let exec = ["exec", "n2", "--", "echo", "still here"];
     place.wait_until("exec works", || place.output(&exec).status.success());
-    place.wait_until("the cluster is held", || place.output(&["down"]).status.success());
+    signal(&doctor, rustix::process::Signal::INT);
     assert_eq!(doctor.wait_with_output().unwrap().status.code(), Some(4));
     place.assert_no_processes();
 }

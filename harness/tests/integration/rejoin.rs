@@ -11,8 +11,8 @@ node:
 ready: { tcp: { port: 8000 } }
 clients:
   register:
-    read: { http: { url: "http://{{ node.address }}:8000/{{ key }}" }, value: text | int if text else none }
-    write: { http: { method: PUT, url: "http://{{ node.address }}:8000/{{ key }}", text: "{{ value }}" } }
+    read: { http: { url: "http://{{ node.address }}:8000/{{ key }}" }, ok: status == 200, value: text | int if text else none }
+    write: { http: { method: PUT, url: "http://{{ node.address }}:8000/{{ key }}", text: "{{ value }}" }, ok: status == 200 }
 "#;
 const REJOINED: &str = r#"rejoined: { http: { url: "http://{{ node.address }}:8000/health" } }"#;
 const RESTART: &str =

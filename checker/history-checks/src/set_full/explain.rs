@@ -15,7 +15,7 @@ impl<'a> Set<'a> {
         let (mut steps, mut shown) = self.describe_known(&words, element);
         let is_everywhere = element.last_seen == NONE || element.last_seen < element.last_absent;
         let is_on_one_node = self.eventual || !is_everywhere;
-        let lacking = if is_on_one_node { element.missing } else { element.last_absent };
+        let lacking = if is_on_one_node { element.missing } else { self.gone_from(element) };
         let lacking = self.read_view(lacking).expect("a lost element is lacked");
 
         match self.read_view(element.last_seen) {
@@ -48,6 +48,15 @@ impl<'a> Set<'a> {
         };
         let summary = format!("element {words} is lost{place}: {gap}");
         violation(lacking, fingerprint, &summary, steps, shown)
+    }
+
+    /// Returns the first read that began after an element was known and last seen. It dates the
+    /// loss, which later reads only confirm.
+    fn gone_from(&self, element: &Element) -> u32 {
+        let last_seen = self.read_at(element.last_seen).map_or(0, |read| read.completed);
+        let since = self.known(element).max(last_seen);
+        let first = self.reads.partition_point(|(_, read)| read.invoked <= since);
+        element.last_absent.min(first as u32)
     }
 
     /// Explains that a read lacks a known element which a later read has.

@@ -140,9 +140,10 @@ impl OccurrenceTask {
 
     /// Runs the occurrence once the cluster has recovered. Returns whether the next one may run.
     pub(super) async fn run_after_recovery(
-        &mut self,
+        mut self,
         occurrence: Occurrence,
         wait: &RecoveryWait,
+        is_last: bool,
     ) -> bool {
         self.rule = occurrence.rule;
         let began = Instant::now();
@@ -155,15 +156,12 @@ impl OccurrenceTask {
         }
         self.record(Note::RuleStarted, FaultLine::default().waited_ns(began.elapsed()));
         self.rounds(occurrence).await;
-        self.record(Note::RuleEnded, FaultLine::default());
-        !(wait.is_strict && self.has_stalled)
-    }
-
-    /// Waits for the nodes after the last rule of a gate, as the next rule would.
-    pub(super) async fn await_last_return(&self, wait: &RecoveryWait) {
-        if wait.full.as_ref().is_some_and(|full| full.follows_last_rule) {
+        if is_last && wait.full.as_ref().is_some_and(|full| full.follows_last_rule) {
+            // No further rule would notice a node that does not return.
             self.has_recovered(wait, self.service(wait)).await;
         }
+        self.record(Note::RuleEnded, FaultLine::default());
+        !(wait.is_strict && self.has_stalled)
     }
 
     /// Waits for a recovery, and records it if that does not come.

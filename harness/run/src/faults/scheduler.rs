@@ -69,13 +69,10 @@ impl Scheduler {
         // The rules with `after` run one after the other, in a single task.
         if !chain.is_empty() {
             tasks.spawn(async move {
-                let mut chain = chain.into_iter().peekable();
-                while let Some((mut task, occurrence)) = chain.next() {
-                    if !task.run_after_recovery(occurrence, &recovery).await {
+                let count = chain.len();
+                for (number, (task, occurrence)) in (1..).zip(chain) {
+                    if !task.run_after_recovery(occurrence, &recovery, number == count).await {
                         break;
-                    }
-                    if chain.peek().is_none() {
-                        task.await_last_return(&recovery).await;
                     }
                 }
             });

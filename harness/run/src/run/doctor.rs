@@ -37,8 +37,9 @@ pub struct Diagnosis {
 }
 
 impl Checkup<'_> {
-    /// Tries the file. Fails if the nodes do not start, or if the user interrupts it. With `--hold`,
-    /// `held` gets the cluster. Otherwise a trial without a surprise removes its directory.
+    /// Tries the file. Fails if the nodes do not start, or if the user interrupts it. With
+    /// `--hold`, `held` gets the cluster. Otherwise a trial without a surprise removes its
+    /// directory.
     pub async fn run(
         &self,
         interrupt: &CancellationToken,

@@ -26,7 +26,8 @@ const WAITS: &str = "recovers_between_rules";
 const LIMIT: &str = "2h";
 /// The duration of a gate without rules.
 const SHORT: &str = "10s";
-const CLIENTS: &str = "{ count: 12, rate: 200/s }";
+const CLIENTS: u32 = 12;
+const RATE: &str = "200/s";
 
 /// The syntax of a workload whose relative paths begin in a directory.
 pub struct GateSyntax<'a>(pub &'a Path);
@@ -64,6 +65,10 @@ impl GateSyntax<'_> {
         if !matches!(file.value()[FAULTS], Value::Null | Value::Sequence(_)) {
             return drop_guarantees(file);
         }
+        let place = file.place_of_value(GUARANTEES);
+        if file.value()[GUARANTEES][0].is_null() && !place.is_in_setting() {
+            return Err(Problem { place, message: "list at least one guarantee".into() });
+        }
         let mut rules = file.take_list(FAULTS);
         let mut guarantees = file.take_list(GUARANTEES);
         for guarantee in &mut guarantees {
@@ -83,7 +88,9 @@ impl GateSyntax<'_> {
                 rules.retain(|rule| rule.value()["guarantee"] != *name);
             }
         }
-        file.set_list(GUARANTEES, guarantees);
+        if !guarantees.is_empty() {
+            file.set_list(GUARANTEES, guarantees);
+        }
         file.set_list(FAULTS, rules);
         Ok(())
     }
@@ -138,20 +145,24 @@ fn drop_guarantees(file: &mut Tree<'_>) -> Result<(), Problem> {
         return Err(Problem { place, message });
     }
     file.remove(GUARANTEES);
-    file.remove(ONLY);
     Ok(())
 }
 
 fn add_defaults(file: &mut Tree<'_>) {
-    file.set_default("clients", serde_yaml::from_str(CLIENTS).expect("it is well-formed"));
-    file.set_default("expect", Value::Mapping(Default::default()));
-    if let Some(mut expect) = file.child(&"expect".into()) {
-        expect.set_default(WAITS, true.into());
-    }
+    set_default_in(file, "clients", "count", CLIENTS.into());
+    set_default_in(file, "clients", "rate", RATE.into());
+    set_default_in(file, "expect", WAITS, true.into());
     // A rule with `every` would go on until the limit.
     let mut rules = file.value()[FAULTS].as_sequence().into_iter().flatten();
     if rules.all(|rule| !rule["after"].is_null()) {
         file.set_default(DURATION, LIMIT.into());
+    }
+}
+
+fn set_default_in(file: &mut Tree<'_>, section: &str, key: &str, value: Value) {
+    file.set_default(section, Value::Mapping(Default::default()));
+    if let Some(mut section) = file.child(&section.into()) {
+        section.set_default(key, value);
     }
 }
 

@@ -195,8 +195,12 @@ fn parse_and_edit<T: DeserializeOwned>(
         setting.apply(syntax, index + 1, &mut file, &mut map).map_err(malformed)?;
         syntax.expand(Tree::new(&mut file, &mut map)).map_err(malformed)?;
     }
+    let mut drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
     let is_completed = syntax.complete(Tree::new(&mut file, &mut map)).map_err(malformed)?;
-    let drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
+    if is_completed {
+        // What was added may have draws too.
+        drawn.extend(draw::draw(seed, &mut file, &mut map).map_err(malformed)?);
+    }
 
     let mut has_secret = false;
     if is_workload {

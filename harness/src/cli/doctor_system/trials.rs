@@ -6,6 +6,7 @@
 use checker::analysis::Unknown;
 use checker::history::History;
 use checker::nemesis::Note;
+use checker::report::WarningKind::UnknownOutcomes;
 use checker::verdict::{ExitCode, FaultReport, Verdict};
 use faultline_base::console::{Screen, counted, err, out};
 use faultline_base::sanitize;
@@ -53,7 +54,10 @@ impl Trials<'_> {
         out!("{}", report.trim_end());
 
         // A wrong request is wrong for a single client too, unlike a race or a lagging follower.
-        if self.loader.kinds == Kinds::All && self.failing_run(&ONE_CLIENT).await?.is_none() {
+        // But only a follower, or load, may give the response for which a rule is missing.
+        let lacks_rule = run.run_verdict.warnings.iter().any(|it| it.kind == UnknownOutcomes);
+        let may_be_race = self.loader.kinds == Kinds::All && !lacks_rule;
+        if may_be_race && self.failing_run(&ONE_CLIENT).await?.is_none() {
             let advice = "so the server, and not the file, is the likelier cause. A gate will \
                 report it too; if followers may lag, give that `routing: leader`";
             show(Observation::Note(advice.into()));
@@ -102,7 +106,8 @@ impl Trials<'_> {
         let Some(workload) = workload else { return Ok(untried) };
 
         let run = self.run(&workload).await.map_err(Failure::Exit)?;
-        // Each rule has one fault. None begins after an action from which the cluster does not recover.
+        // Each rule has one fault. None begins after an action from which the cluster does not
+        // recover.
         let mut faults = run.run_verdict.faults.iter().take(rules_begun(&run));
         for action in &possible {
             let own = Vec::from_iter(faults.by_ref().take(action.faults.len()));

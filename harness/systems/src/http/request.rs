@@ -16,14 +16,20 @@ const STANDARD_METHODS: [&str; 9] =
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HttpRequest {
+    /// The method; default GET.
     #[serde(default, deserialize_with = "method")]
     #[schemars(with = "String")]
     pub method: Method,
+    /// The address, with `http` or `https`.
     pub url: Template,
+    /// The headers by name. One with an empty value is left out.
     #[serde(default)]
     pub headers: BTreeMap<String, Template>,
+    /// The body, as JSON.
     pub json: Option<JsonTemplate>,
+    /// The body, as the fields of a form.
     pub form: Option<BTreeMap<String, Template>>,
+    /// The body, as plain text.
     pub text: Option<Template>,
     pub tls: Option<TlsSpec>,
     pub auth: Option<BasicAuth>,

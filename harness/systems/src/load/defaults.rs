@@ -1,6 +1,6 @@
 //! The defaults of a workload that depend on its system.
 
-use faultline_spec::workload::{Cut, Fault, Shape, SystemSection, Workload};
+use faultline_spec::workload::{SystemSection, Workload};
 use faultline_spec::yaml::Node;
 
 use crate::maelstrom::Api;
@@ -25,22 +25,6 @@ pub(super) fn complete(workload: &mut Workload, map: &Node) {
             workload.aim_guarantees_at_any_node(Some(UNKNOWN_LEADER));
         }
         _ => {}
-    }
-    avoid_equal_halves(workload);
-}
-
-/// Neither of two equal halves could serve, so a guarantee cuts off a minority instead.
-fn avoid_equal_halves(workload: &mut Workload) {
-    if !workload.system.layout().voters().len().is_multiple_of(2) {
-        return;
-    }
-    let rules = workload.faults.iter_mut().filter(|rule| rule.guarantee.is_some());
-    for weighted in rules.flat_map(|rule| &mut rule.steps).flat_map(|step| &mut step.faults) {
-        if let Fault::Partition(partition) = &mut weighted.fault
-            && partition.cut == Cut::Shape(Shape::Halves)
-        {
-            partition.cut = Cut::Shape(Shape::Minority);
-        }
     }
 }
 

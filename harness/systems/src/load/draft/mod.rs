@@ -61,7 +61,8 @@ impl Draft {
         }
     }
 
-    /// Returns a draft without faults, with the kind of object that the system is likeliest to have.
+    /// Returns a draft without faults, with the kind of object that the system is likeliest to
+    /// have.
     pub fn of_system(system: &str, file: Option<SystemFile>, nodes: Option<u32>) -> Self {
         Self {
             system: system.into(),
@@ -221,9 +222,6 @@ impl Draft {
             ("20m   # only a limit: the run ends after its last fault".into(), rules)
         };
         let rules = if self.knows_leader() { rules } else { without_roles(&rules) };
-        // Neither of two equal halves could serve.
-        let is_even = self.voters().is_multiple_of(2);
-        let rules = if is_even { rules.replace("shape: halves", "shape: minority") } else { rules };
         let rules = if rules.is_empty() { " none\n".into() } else { format!("\n{rules}") };
         format!("duration: {duration}\nfaults:{rules}")
     }

@@ -311,13 +311,14 @@ const HTTP_REGISTER: &str = r#"    read:
       http: { url: "http://{{ node.address }}:@PORT@/{{ key }}" }
       ok: status in [200, 404]   # "not found" is a result too, or lost data would go unnoticed
       value: body.value | int if status == 200 else none   # an integer; none for a missing key
+      #fail: status == 307   # a follower's refusal, which is not followed
     write:
       http:
         method: PUT
         url: "http://{{ node.address }}:@PORT@/{{ key }}"
         json: { value: "{{ value }}" }   # a number; "{{ value | string }}" sends a string
       ok: status in [200, 201, 204]
-      #fail: status == 307   # a follower's refusal, which is not followed
+      #fail: status == 307
     # With compare-and-set, also add `cas: 1` to the workload's `mix`. A missing key has `old` none.
     #cas:
     #  http:

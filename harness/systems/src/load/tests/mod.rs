@@ -82,6 +82,9 @@ fn every_shipped_workload_loads_and_states_its_expected_verdict() {
             if !name.ends_with(".yaml") || name.contains("system") || name == "audit.yaml" {
                 continue; // A system file, a file beside one, or the list of an audit.
             }
+            if path.parent().unwrap().ends_with("guarantees") {
+                continue; // They have a test of their own.
+            }
             if path.parent().unwrap().ends_with("objects") {
                 ObjectFile::load(&path).unwrap_or_else(|error| panic!("{error}"));
                 continue;

@@ -26,7 +26,7 @@ fn misspelt_key_is_reported_with_position_and_nearest_key() {
     check(
         "expect:",
         "zzz:",
-        "20:1: unknown key `zzz`; expected one of name, system, clients, workload, duration, faults, seed, runs, swarm, budget, checks, expect, reproduces",
+        "20:1: unknown key `zzz`; expected one of name, system, clients, workload, duration, guarantees, only, faults, seed, runs, swarm, budget, checks, expect, reproduces",
     );
 }
 

@@ -15,6 +15,11 @@ impl Validation<'_> {
             self.require(!names[..place].contains(&names[place]), &path, message);
             self.guarantee(&path, guarantee);
         }
+        self.require(
+            workload.only.as_ref().is_none_or(|only| !only.is_empty()),
+            &path!["only"],
+            "name at least one guarantee",
+        );
         for name in workload.only.iter().flatten() {
             self.is_listed(&path!["only"], name, &names);
         }

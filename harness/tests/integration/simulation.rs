@@ -81,6 +81,31 @@ fn planted_bug_is_detected_and_its_first_run_is_kept() {
 }
 
 #[test]
+fn duplicated_packets_are_no_second_request() {
+    let place = Place::new();
+    let workload = "system: { kind: raft, nodes: 3 }
+clients: { count: 4, rate: 50/s, routing: leader }
+workload: { kind: counter, keys: 2 }
+duration: 3s
+faults:
+  - { at: 500ms, for: 2s, packets: { duplicate: 30%, from: clients } }";
+    place.file("workload.yaml", workload);
+    check(&place, &["simulate", "workload.yaml", "--seed=1", "--full"], 0, &["duplicated"]);
+}
+
+#[test]
+fn failed_start_has_a_simulated_time() {
+    let place = Place::new();
+    let file = repository("workloads/planted/torn-tail-fatal.yaml");
+    check(
+        &place,
+        &["simulate", &file, "--seed=1", "--plant=torn-tail-fatal"],
+        1,
+        &["on n2, at 2."],
+    );
+}
+
+#[test]
 fn consumers_of_a_stream_notice_a_leader_that_responds_alone() {
     let place = Place::new();
     let file = repository("workloads/stream.yaml");

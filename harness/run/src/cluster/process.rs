@@ -285,10 +285,11 @@ impl Process {
             },
         };
         let output = match &why {
-            Unready::Ended { status } => {
+            // The host's clock says nothing about a simulation, which notices an end at once.
+            Unready::Ended { status } if !matches!(self.control, Control::Simulated(_)) => {
                 LastOutput::after_end(&self.log, self.epoch, status, &self.fate.outputs)
             }
-            Unready::Refused(_) | Unready::TimedOut { .. } => LastOutput::read(&self.log),
+            _ => LastOutput::read(&self.log),
         };
         Err(StartError { pid: self.pid, why, output, hint: system.ready_hint() })
     }

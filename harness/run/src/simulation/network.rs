@@ -1,7 +1,7 @@
 //! The simulated network: the engine of the real links, without sockets.
 //!
 //! It stands for QUIC, as nodes and clients use it. Frames may overtake each other. A lost one is
-//! sent again after a while, until the connection would be given up.
+//! sent again after a while, until the connection would be given up. A duplicated one arrives once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -136,12 +136,8 @@ impl SimulatedNetwork {
         match self.mesh.offer(ends, item, now, &frame) {
             // The receiver drops what a checksum shows to be damaged.
             Ok(how) if how.is_damaged => self.send_again(ends, frame, losses, now),
-            Ok(how) => {
-                for _ in 1..how.times {
-                    self.schedule(ends, Flight::Arrives(frame.clone()), now);
-                }
-                self.schedule(ends, Flight::Arrives(frame), now);
-            }
+            // The link has counted a duplicate, which the receiver drops too.
+            Ok(_) => self.schedule(ends, Flight::Arrives(frame), now),
             Err(Gone::Lost) => self.send_again(ends, frame, losses, now),
             // The mesh keeps these frames, and releases them in `arrivals`.
             Err(Gone::Late | Gone::Held) => {}

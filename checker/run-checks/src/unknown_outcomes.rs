@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use checker_base::history::{Cause, History, NEVER, Outcome, View};
+use checker_base::report::message::masked;
 use checker_base::text::{name, printable};
 use checker_timeline::faults::faults;
 use checker_timeline::responses::is_served;
@@ -103,12 +104,14 @@ fn are_most(some: usize, all: usize) -> bool {
     all >= SAMPLE_MIN && 2 * some > all
 }
 
+/// Errors that differ only in their numbers, such as those of keys, count as one.
 fn commonest_error<'a>(operations: &[View<'a>]) -> &'a str {
-    let mut counts = BTreeMap::<&str, usize>::new();
+    let mut counts = BTreeMap::new();
     for operation in operations {
-        *counts.entry(operation.error().unwrap_or("no response")).or_default() += 1;
+        let error = operation.error().unwrap_or("no response");
+        counts.entry(masked(error)).or_insert((0, error)).0 += 1;
     }
-    counts.into_iter().max_by_key(|(_, count)| *count).map_or("", |(error, _)| error)
+    counts.into_values().max().map_or("", |(_, error)| error)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ fn names_are_listed_and_explained() {
     let place = Place::new();
     check(&place, &["list"], 0, &["Faults", "kill", "Planted bugs", "double-vote", "Exit codes"]);
     check(&place, &["list", "systems"], 0, &["etcd", "raft"]);
-    check(&place, &["list", "fault"], 2, &["expected one of workloads, faults"]);
+    check(&place, &["list", "fault"], 2, &["expected one of workloads, guarantees"]);
     check(&place, &["explain", "kill"], 0, &["SIGKILL", "node", "- kill: { node: leader }"]);
     check(&place, &["explain", "linearizable"], 0, &["Checks: linearizable"]);
     check(&place, &["explain", "notices"], 0, &["Mutation testing", "lost_write"]);

@@ -57,6 +57,15 @@ fn gate_reports_how_long_a_node_took_to_rejoin_and_fails_if_it_does_not() {
 }
 
 #[test]
+fn clients_wait_for_a_cluster_that_passes_the_probe() {
+    let probe = REJOINED.replace("} }", "}, when: status == 418 }");
+    let Some(place) = gate(&probe, RESTART) else { return };
+    let system = place.read("system.yaml").replace("\nready: {", "\nready: { within: 8s,");
+    place.file("system.yaml", &system);
+    check(&place, &RUN[..3], 4, &["n1 did not pass `rejoined` within 8s", "200"]);
+}
+
+#[test]
 fn guarantee_about_a_leader_cannot_pass_unless_the_file_says_which_node_leads() {
     let slow = "{ name: slow, promise: It works., faults: \
                 [{ after: recovery, for: 1s, pause: leader }] }";

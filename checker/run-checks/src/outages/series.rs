@@ -111,13 +111,18 @@ impl<'a> Operations<'a> {
         if working.is_empty() { groups } else { working }
     }
 
-    /// Whether a group that once worked has failed in each part of a time. A rarely used key may
-    /// just have been unlucky once.
+    /// Whether a group that once worked has failed throughout a time.
     pub(super) fn kept_failing(&self, group: &Group<'a>, time: &Range<u64>) -> bool {
+        self.has_worked(group) && self.fails_throughout(group, time)
+    }
+
+    /// Whether a group has failed in each part of a time. A rarely used key may just have been
+    /// unlucky once.
+    fn fails_throughout(&self, group: &Group<'a>, time: &Range<u64>) -> bool {
         let failures = invoked_during(&self.groups[group].failed, time);
         let mut parts = Parts::default();
         failures.iter().for_each(|failure| parts.add(failure.invoked, time));
-        self.has_worked(group) && parts.are_all_covered()
+        parts.are_all_covered()
     }
 
     fn has_worked(&self, group: &Group<'a>) -> bool {
@@ -171,11 +176,11 @@ impl<'a> Operations<'a> {
         let mut since = since.unwrap_or(0);
 
         // A rarely used key may fail in one incident, and be tried next in a later one. So the
-        // series is also broken by a recovery after which the group did not fail.
+        // series is also broken by a recovery after which the group did not keep failing.
         let later = &incidents[incidents.partition_point(|it| it.end() <= since)..];
         for pair in later.windows(2).take_while(|pair| pair[1].began <= at) {
             let between = pair[0].end()..pair[1].began;
-            if !between.is_empty() && invoked_during(failed, &between).is_empty() {
+            if !between.is_empty() && !self.fails_throughout(group, &between) {
                 since = between.end;
             }
         }

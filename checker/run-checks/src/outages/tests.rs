@@ -111,6 +111,8 @@ fn failure_of_a_rare_key_in_an_earlier_incident_is_not_the_beginning() {
     run.operations("write", "usual", 82..150, Some("timed out"));
     run.operations("write", "rare", 0..1, None);
     run.operations("write", "rare", 25..26, Some("timed out"));
+    // Any request may be unlucky, also between the incidents.
+    run.operations("write", "rare", 50..51, Some("database is locked"));
     run.operations("write", "rare", 120..121, Some("timed out"));
     // The system lacks this operation.
     run.operations("cas", "usual", 0..150, Some("not supported"));

@@ -64,7 +64,7 @@ const WARNINGS: &[Row] = &[
         kind: Kind::UnknownOutcomes,
         find: Find::OutageOfClients(clients::unknown_outcomes),
         advice: "if that response means that nothing was changed, add a rule `fail` for it to the \
-                 system file",
+                 system file, or let the adapter report a definite error",
     },
     Row { kind: Kind::Degraded, find: Find::Outage(outages::degraded), advice: STATE_LIMIT },
     Row { kind: Kind::StuckReplica, find: Find::Outage(replicas::stuck), advice: STATE_LIMIT },

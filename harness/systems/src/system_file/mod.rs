@@ -273,6 +273,7 @@ impl System for SystemFromFile {
         if !self.defers_setup {
             self.file.set_up(&self.nodes, self.is_prepared).await?;
             self.finish_setup().await?;
+            self.readiness.all_joined().await?;
         }
         Ok(())
     }

@@ -105,6 +105,7 @@ impl<'a> Doctor<'a> {
     /// Tries all probes and operations.
     pub async fn try_file(&mut self) -> Result<(), Surprise> {
         self.try_ready(&self.system.nodes.layout().nodes[0]).await?;
+        self.try_rejoined(&self.system.nodes.layout().voters()).await?;
         self.try_leader().await?;
         self.try_leader_pattern()?;
         for subject in self.subjects.clone() {
@@ -113,7 +114,6 @@ impl<'a> Doctor<'a> {
         // Followers may print their line a moment after the leader.
         self.try_leader_pattern()?;
         self.compare_latency();
-        self.try_rejoined(&self.system.nodes.layout().voters()).await?;
         self.try_digest().await?;
         self.try_status().await?;
         self.try_key_leader();

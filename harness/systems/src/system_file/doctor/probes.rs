@@ -46,7 +46,7 @@ impl Doctor<'_> {
     /// Waits until each of some nodes passes the probe `rejoined`.
     pub(super) async fn try_rejoined(&self, nodes: &[String]) -> Result<(), Surprise> {
         let Some(probe) = &self.system.file.rejoined else { return Ok(()) };
-        let deadline = Instant::now() + ELECTION_PATIENCE;
+        let deadline = Instant::now() + self.system.file.ready_limit();
         for node in nodes {
             let (result, mut transcript) = loop {
                 let (result, transcript) = Transcript::of(self.system.has_rejoined(node)).await;
@@ -60,7 +60,7 @@ impl Doctor<'_> {
             self.step(format!("rejoined: probe {node}"), transcript, word.into());
             result.map_err(|why| {
                 Surprise::new(&["rejoined"], format!("{node} does not count as rejoined: {why}"))
-                    .advise("The probe must succeed on every node of a healthy cluster.")
+                    .advise("Every node of a healthy cluster must pass it within `ready.within`.")
             })?;
         }
         Ok(())

@@ -113,6 +113,22 @@ impl Readiness {
         rules.evaluate(&response.map_err(|error| error.to_string())?).map(drop)
     }
 
+    /// Waits until a new cluster passes the probe `rejoined`, so that clients meet a whole one.
+    pub(crate) async fn all_joined(&self) -> Result<(), String> {
+        let limit = self.prober.file.ready_limit();
+        let deadline = Instant::now() + limit;
+        for node in self.prober.nodes.layout().voters() {
+            while let Err(why) = self.has_rejoined(&node).await {
+                if Instant::now() >= deadline {
+                    let limit = duration_words(limit);
+                    return Err(format!("{node} did not pass `rejoined` within {limit}: {why}"));
+                }
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+        }
+        Ok(())
+    }
+
     /// Waits until all nodes with this `ready` section give the same response to it.
     pub(crate) async fn agreed(&self, ready: &Asked<ReadyRules>) {
         let Some(agree) = &ready.rules.agree else { return };

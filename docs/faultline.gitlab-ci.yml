@@ -1,6 +1,6 @@
 # Runs Faultline workloads in GitLab CI. docs/ci.md shows a job that extends this one.
 .faultline:
-  image: rust:1.95
+  image: rust:1.100
   variables:
     FAULTLINE_REPOSITORY: ""       # the Git URL of Faultline, if the image has no `faultline`
     FAULTLINE_REF: HEAD            # a tag, a branch or a full commit hash

@@ -27,7 +27,7 @@ from_conda() {
 
 # from_npm DIRECTORY PACKAGE@VERSION...
 from_npm() {
-  from_debian_unless npm npm
+  node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' || fail "needs Node.js 26"
   mkdir -p "$1"
   npm install --silent --no-audit --no-fund --prefix "$(realpath "$1")" "${@:2}" >/dev/null
 }

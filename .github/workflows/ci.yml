@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 90
     # Debian 12 has the pinned versions of the systems. Privileged, for namespaces and FUSE.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --privileged --init
     env:
       PIP_BREAK_SYSTEM_PACKAGES: 1
@@ -20,6 +20,8 @@ jobs:
       - uses: actions/checkout@v7
       - uses: Swatinem/rust-cache@v2
         with: { key: "${{ matrix.job }}" }
+      - uses: actions/setup-node@v6
+        with: { node-version: 26 }
       - uses: mamba-org/setup-micromamba@v2 # for programs that Debian does not have
       - run: bash .ci/run ${{ matrix.job }}
       # Tests and scripts that fail keep their temporary directories.

@@ -38,7 +38,7 @@ impl Reservation {
         let missing = bytes.saturating_sub(FREE_BYTES).saturating_sub(self.bytes);
         let left = &self.budget.left;
         let take = |left: usize| left.checked_sub(missing);
-        let taken = left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok();
+        let taken = left.try_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok();
         self.bytes += if taken { missing } else { 0 };
         taken
     }

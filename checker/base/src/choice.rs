@@ -198,7 +198,8 @@ fn times_to_live(history: &History) -> Vec<String> {
         _ => &[],
     };
     let all = history.recorded().iter().flat_map(|recorded| [recorded.argument, recorded.response]);
-    let parts: FxHashSet<_> = all.flat_map(|value| parts(value).iter().step_by(2)).collect();
+    let parts: FxHashSet<_> =
+        all.flat_map(|value| parts(value).iter().map(|[name, _]| name)).collect();
     let parts = parts.into_iter().map(|name| field_name(&values.words(*name)));
     let names = history.field_names().into_keys().chain(parts);
     names.filter(|name| name == "ttl" || name.starts_with("ttl_")).collect()

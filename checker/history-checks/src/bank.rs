@@ -268,7 +268,7 @@ type Balances<'a> = Box<dyn Iterator<Item = (Option<ValueId>, ValueId)> + 'a>;
 fn balances(history: &History, value: ValueId) -> Option<Balances<'_>> {
     match history.values().shape(value) {
         Shape::Map(entries) => {
-            Some(Box::new(entries.chunks_exact(2).map(|entry| (Some(entry[0]), entry[1]))))
+            Some(Box::new(entries.iter().map(|entry| (Some(entry[0]), entry[1]))))
         }
         Shape::List(balances) => Some(Box::new(balances.iter().map(|balance| (None, *balance)))),
         _ => None,

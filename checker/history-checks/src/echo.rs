@@ -45,7 +45,7 @@ fn is_echo(values: &Values, sent: ValueId, got: ValueId) -> bool {
     let sent = values.json(sent);
     let is_in_body = || match values.shape(got) {
         Shape::Map(entries) => entries
-            .chunks_exact(2)
+            .iter()
             .any(|entry| values.as_text(entry[0]) == Some("echo") && values.json(entry[1]) == sent),
         _ => false,
     };

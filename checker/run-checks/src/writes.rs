@@ -86,7 +86,7 @@ impl Writes<'_> {
     fn is_empty(&self, result: ValueId) -> bool {
         match self.history.values().shape(result) {
             Shape::Nil | Shape::List([]) => true,
-            Shape::Map(entries) => entries.chunks_exact(2).all(|entry| self.is_empty(entry[1])),
+            Shape::Map(entries) => entries.iter().all(|entry| self.is_empty(entry[1])),
             Shape::Text("") => self.model == Model::Kv,
             Shape::Integer(0) => self.model.names("add"),
             Shape::List([_, ValueId::FALSE]) => self.model == Model::Set,

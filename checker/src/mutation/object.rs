@@ -192,7 +192,7 @@ impl<'a> Request<'a> {
     fn transfer(&self) -> Option<(String, String, i64)> {
         let Shape::Map(entries) = self.values.shape(self.value) else { return None };
         let entry = |name: &str| {
-            let mut entries = entries.chunks_exact(2);
+            let mut entries = entries.iter();
             entries.find(|entry| self.values.as_text(entry[0]) == Some(name)).map(|entry| entry[1])
         };
         let account = |name| entry(name).map(|account| self.values.words(account));
@@ -262,8 +262,8 @@ impl State {
         let values = history.values();
         let Shape::Map(entries) = values.shape(reads.next()?) else { return None };
         let balance =
-            |entry: &[ValueId]| Some((values.words(entry[0]), values.as_integer(entry[1])?));
-        Some(Self::Balances(entries.chunks_exact(2).map(balance).collect::<Option<_>>()?))
+            |entry: &[ValueId; 2]| Some((values.words(entry[0]), values.as_integer(entry[1])?));
+        Some(Self::Balances(entries.iter().map(balance).collect::<Option<_>>()?))
     }
 
     /// Whether every change makes the state larger, so that it does not become what it was.

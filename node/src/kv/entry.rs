@@ -9,6 +9,7 @@
 
 use super::command::Proposal;
 use super::limits::Limits;
+use crate::error::DecodeError;
 
 /// The mark for [`Limits::CURRENT`]. Other limits need another mark.
 const MARK: u8 = 1;
@@ -16,7 +17,7 @@ const MARK: u8 = 1;
 impl Proposal {
     /// Encodes the proposal for the log, under today's limits.
     pub fn to_entry(&self) -> Vec<u8> {
-        let mut bytes = postcard::to_stdvec(self).expect("a command always serialises");
+        let mut bytes = postcard::to_vec(self).expect("a command always serialises");
         bytes.push(MARK);
         bytes
     }
@@ -26,7 +27,7 @@ impl Proposal {
     /// # Errors
     ///
     /// If the bytes do not begin with a proposal.
-    pub fn from_entry(bytes: &[u8]) -> Result<(Self, Limits), postcard::Error> {
+    pub fn from_entry(bytes: &[u8]) -> Result<(Self, Limits), DecodeError> {
         let (proposal, mark) = postcard::take_from_bytes(bytes)?;
         Ok((proposal, if mark.is_empty() { Limits::UNNAMED } else { Limits::CURRENT }))
     }

@@ -1,7 +1,5 @@
 //! Responses to queries.
 
-use postcard::ser_flavors::Size;
-
 use super::command::{Answer, Outcome, Query};
 use super::limits::{ANSWER_BYTES_MAX, SLOT_BYTES};
 use super::object::Object;
@@ -58,7 +56,7 @@ impl Store {
         let mut left = ENCODED_BYTES_MAX;
         keys.iter().all(|key| {
             let object = self.objects.get(key);
-            let bytes = postcard::serialize_with_flavor(&object, Size::default());
+            let bytes = postcard::serialized_size(&object);
             bytes
                 .ok()
                 .and_then(|bytes| left.checked_sub(bytes))

@@ -33,7 +33,7 @@ pub enum RestoreError {
     Version(Option<u8>),
     /// The bytes cannot be decoded.
     #[error("malformed snapshot: {0}")]
-    Malformed(postcard::Error),
+    Malformed(crate::error::DecodeError),
     /// The bytes are not the canonical form of their state.
     #[error("a snapshot in another order")]
     NotCanonical,
@@ -43,7 +43,7 @@ impl Store {
     /// Serialises the whole state, sessions included. Equal states give equal bytes: every map is
     /// ordered, and postcard has one form for each value.
     pub fn snapshot(&self) -> Vec<u8> {
-        postcard::to_extend(&(&self.objects, &self.sessions), vec![VERSION])
+        postcard::to_vec(&(VERSION, &self.objects, &self.sessions))
             .expect("a state always serialises")
     }
 

@@ -19,7 +19,7 @@ impl Replica {
         let Effects { hard_state, snapshot, log, compact, .. } = effects;
         if let Some(Snapshot { meta, data }) = snapshot {
             self.storage.persist(*hard_state, &[])?;
-            let metadata = postcard::to_stdvec(&meta).expect("our own data always serialise");
+            let metadata = postcard::to_vec(&meta).expect("our own data always serialise");
             self.storage.save_snapshot(meta.last_index, meta.last_term, &metadata, data)?;
             self.snapshot_index = meta.last_index;
         }

@@ -102,7 +102,7 @@ fn encode(record: &Record<'_>, flags: u8, previous: u32, out: &mut Vec<u8>) -> u
     out.extend(index.0.to_le_bytes());
     match record {
         Record::Entry(entry) => {
-            postcard::to_io(&entry.payload, &mut *out).expect("a payload always serialises");
+            postcard::to_extend(&entry.payload, &mut *out).expect("a payload always serialises");
         }
         Record::HardState(HardState { vote: Some(vote), .. }) => out.extend(vote.0.to_le_bytes()),
         Record::Snapshot { replaces_log, .. } => out.push(u8::from(*replaces_log)),

@@ -3,6 +3,8 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::error::DecodeError;
+
 /// The maximal size of a received frame.
 pub const FRAME_BYTES_MAX: usize = 4 * 1024 * 1024;
 
@@ -16,22 +18,20 @@ pub enum FrameError {
     Version(Option<u8>),
     /// The content is not a value of the expected type.
     #[error("malformed frame: {0}")]
-    Malformed(postcard::Error),
+    Malformed(DecodeError),
 }
 
 /// Encodes a value as a frame.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_extend(value, vec![VERSION]).expect("our own values always serialise")
+    postcard::to_vec(&(VERSION, value)).expect("our own values always serialise")
 }
 
 /// Decodes a frame. Trailing bytes are an error.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FrameError> {
     match bytes.split_first() {
-        Some((&VERSION, payload)) => match postcard::take_from_bytes(payload) {
-            Ok((value, [])) => Ok(value),
-            Ok(_) => Err(FrameError::Malformed(postcard::Error::DeserializeBadEncoding)),
-            Err(error) => Err(FrameError::Malformed(error)),
-        },
+        Some((&VERSION, payload)) => {
+            postcard::from_bytes_exact(payload).map_err(FrameError::Malformed)
+        }
         other => Err(FrameError::Version(other.map(|(version, _)| *version))),
     }
 }

@@ -22,7 +22,7 @@ fn old_node(dir: &Path) -> Options {
     let entry = |index: u64| {
         let mut steps = vec![Step::Append { key: "big".into(), element: 0 }; APPENDS];
         steps.push(Step::Write { key: "last".into(), value: index as i64 });
-        let bytes = postcard::to_stdvec(&Proposal::Plain(Command::Transaction { steps })).unwrap();
+        let bytes = postcard::to_vec(&Proposal::Plain(Command::Transaction { steps })).unwrap();
         let payload = Payload::Command(bytes);
         LogWrite::Append(Entry { index: LogIndex(index), term: Term(1), payload })
     };

@@ -76,7 +76,7 @@ impl History {
     /// Stores the cause of an operation, if that is the only extra field of its line. Returns
     /// whether it was.
     pub(super) fn take_cause(&mut self, place: usize, fields: ValueId) -> bool {
-        let Shape::Map([name, value]) = self.values.shape(fields) else { return false };
+        let Shape::Map([[name, value]]) = self.values.shape(fields) else { return false };
         let cause = self.values.as_text(*value).and_then(|text| text.parse().ok());
         if cause.is_none() || self.values.as_text(*name) != Some(Cause::FIELD) {
             return false;

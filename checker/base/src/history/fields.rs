@@ -91,7 +91,7 @@ impl History {
                 Shape::Map(entries) => entries,
                 _ => &[],
             };
-            entries.chunks_exact(2).map(|entry| (*place as usize, entry[0], entry[1]))
+            entries.iter().map(|entry| (*place as usize, entry[0], entry[1]))
         });
         entries.filter(|(_, _, value)| *value != ValueId::NIL)
     }

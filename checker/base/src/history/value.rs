@@ -76,8 +76,19 @@ pub enum Shape<'a> {
     Number(&'a Value),
     /// A list.
     List(&'a [ValueId]),
-    /// A map: keys and values in turn.
-    Map(&'a [ValueId]),
+    /// A map: each key with its value.
+    Map(&'a [[ValueId; 2]]),
+}
+
+impl<'a> Shape<'a> {
+    /// Returns the elements of a list, or the keys and values of a map. Other values have none.
+    pub(crate) fn parts(&self) -> &'a [ValueId] {
+        match self {
+            Self::List(elements) => elements,
+            Self::Map(entries) => entries.as_flattened(),
+            _ => &[],
+        }
+    }
 }
 
 /// The table of the values that are not encoded in their ids.
@@ -113,7 +124,7 @@ impl Values {
                 number => number.as_i64().map_or(Shape::Number(number), Shape::Integer),
             },
             LIST => Shape::List(self.elements(place)),
-            MAP => Shape::Map(self.elements(place)),
+            MAP => Shape::Map(self.elements(place).as_chunks().0),
             _ => match id {
                 ValueId::NIL => Shape::Nil,
                 ValueId::FALSE => Shape::Bool(false),
@@ -175,7 +186,8 @@ impl Values {
             a.len() == b.len() && a.iter().zip(b).all(|(a, b)| self.same(*a, *b))
         };
         match (self.shape(a), self.shape(b)) {
-            (Shape::List(a), Shape::List(b)) | (Shape::Map(a), Shape::Map(b)) => all(a, b),
+            (Shape::List(a), Shape::List(b)) => all(a, b),
+            (Shape::Map(a), Shape::Map(b)) => all(a.as_flattened(), b.as_flattened()),
             _ => false,
         }
     }
@@ -191,8 +203,8 @@ impl Values {
             Shape::Number(number) => number.clone(),
             Shape::List(elements) => Value::Array(list(elements)),
             Shape::Map(elements) => {
-                let entry = |pair: &[ValueId]| (self.words(pair[0]), self.json(pair[1]));
-                Value::Object(elements.chunks_exact(2).map(entry).collect())
+                let entry = |pair: &[ValueId; 2]| (self.words(pair[0]), self.json(pair[1]));
+                Value::Object(elements.iter().map(entry).collect())
             }
         }
     }

@@ -69,10 +69,7 @@ impl Numbers {
                 self.has_whole_floats = true
             }
             Shape::Number(number) => self.has_fractions |= number.is_f64(),
-            Shape::List(parts) | Shape::Map(parts) => {
-                parts.iter().for_each(|part| self.record_floats(values, *part))
-            }
-            _ => {}
+            shape => shape.parts().iter().for_each(|part| self.record_floats(values, *part)),
         }
     }
 }
@@ -81,7 +78,7 @@ impl Numbers {
 pub(super) fn with_integers(values: &mut Values, value: ValueId) -> ValueId {
     let (parts, is_list) = match values.shape(value) {
         Shape::List(parts) => (parts.to_vec(), true),
-        Shape::Map(parts) => (parts.to_vec(), false),
+        Shape::Map(parts) => (parts.as_flattened().to_vec(), false),
         _ => return whole(values, value).map_or(value, |number| values.integer(number)),
     };
     let parts: Vec<_> = parts.into_iter().map(|part| with_integers(values, part)).collect();

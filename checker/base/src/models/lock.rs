@@ -69,7 +69,7 @@ impl SequentialSpecification for Lock {
 pub fn token_in(values: &Values, map: ValueId) -> Option<ValueId> {
     let Shape::Map(entries) = values.shape(map) else { return None };
     entries
-        .chunks_exact(2)
+        .iter()
         .find(|entry| field_name(&values.words(entry[0])) == "token")
         .map(|entry| entry[1])
 }

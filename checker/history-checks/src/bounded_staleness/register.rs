@@ -371,5 +371,5 @@ impl Done {
 
 /// Returns the lowest set bit of a position in a Fenwick tree: the number of writes that it covers.
 fn lowest_bit(place: usize) -> usize {
-    place & place.wrapping_neg()
+    place.isolate_lowest_one()
 }

@@ -14,7 +14,7 @@ impl Arguments {
     pub(super) fn of(values: &Values, value: ValueId) -> Self {
         let mut arguments = Self::default();
         let Shape::Map(fields) = values.shape(value) else { return arguments };
-        for field in fields.chunks_exact(2) {
+        for field in fields {
             match field_name(&values.words(field[0])).as_str() {
                 "tag" | "delivery_tag" => arguments.tag = field[1],
                 "multiple" => arguments.multiple = field[1],

@@ -103,7 +103,7 @@ impl<'a> Labels<'a> {
         let whole = Parts { unlabelled: value, ..Parts::default() };
         let Shape::Map(entries) = self.values.shape(value) else { return whole };
         let mut parts = Parts::default();
-        for entry in entries.chunks_exact(2) {
+        for entry in entries {
             let part = entry[1];
             match self.role(entry[0]) {
                 Some(Role::Key | Role::Name) if !is_lock(part) => parts.add(None, part),
@@ -122,7 +122,7 @@ impl<'a> Labels<'a> {
     /// Returns the value that has a role in a map, or nil.
     pub(super) fn find(&mut self, map: ValueId, role: Role) -> ValueId {
         let Shape::Map(entries) = self.values.shape(map) else { return ValueId::NIL };
-        let entry = entries.chunks_exact(2).find(|entry| self.role(entry[0]) == Some(role));
+        let entry = entries.iter().find(|entry| self.role(entry[0]) == Some(role));
         entry.map_or(ValueId::NIL, |entry| entry[1])
     }
 
@@ -141,7 +141,7 @@ impl<'a> Labels<'a> {
         let values = self.values;
         match values.shape(value) {
             Shape::List(elements) => elements.iter().find_map(|it| self.number_in(*it, any_label)),
-            Shape::Map(entries) => entries.chunks_exact(2).find_map(|it| match self.role(it[0]) {
+            Shape::Map(entries) => entries.iter().find_map(|it| match self.role(it[0]) {
                 Some(Role::Token) => self.number_in(it[1], true),
                 Some(Role::Lock) if !it[1].is_scalar() => self.number_in(it[1], any_label),
                 Some(_) => None,

@@ -137,9 +137,9 @@ impl Kind {
         }
     }
 
-    fn of_map(values: &Values, entries: &[ValueId]) -> Self {
-        let named = |entry: &[ValueId]| (field_name(&values.words(entry[0])), entry[1]);
-        let entries: Vec<_> = entries.chunks_exact(2).map(named).collect();
+    fn of_map(values: &Values, entries: &[[ValueId; 2]]) -> Self {
+        let named = |entry: &[ValueId; 2]| (field_name(&values.words(entry[0])), entry[1]);
+        let entries: Vec<_> = entries.iter().map(named).collect();
         let get = |key: &str| entries.iter().find(|(name, _)| name == key).map(|(_, id)| *id);
         let is_error =
             |id| id != ValueId::FALSE && !matches!(Self::of(values, id), Self::Null | Self::Zero);
@@ -197,7 +197,7 @@ impl Responses {
         // Protobuf omits a flag that is false: `{"revision":5}` beside `{"succeeded":true,…}`.
         let is_map = |at: usize| matches!(values.shape(recorded(at).response), Shape::Map(_));
         let says_yes = |at: usize| match values.shape(recorded(at).response) {
-            Shape::Map(entries) => entries.contains(&ValueId::TRUE),
+            Shape::Map(entries) => entries.as_flattened().contains(&ValueId::TRUE),
             _ => false,
         };
         let has_flag = own.clone().any(says_yes);

@@ -248,7 +248,7 @@ impl<'a> Reader<'a> {
         self.rebalance(call);
         self.consumer(call).begin_poll();
         let mut is_read = true;
-        for of_log in by_key.chunks_exact(2) {
+        for of_log in by_key {
             let log = self.keys.number(values, of_log[0]);
             is_read &= self.batch(call, log, of_log[1]);
         }
@@ -448,7 +448,7 @@ impl<'a> Reader<'a> {
 /// Returns the keys of an event of Jepsen's `:rebalance-log`: `{"keys": [1, 2]}`.
 fn rebalanced_keys(values: &Values, event: ValueId) -> &[ValueId] {
     let Shape::Map(fields) = values.shape(event) else { return &[] };
-    let keys = fields.chunks_exact(2).find(|field| values.as_text(field[0]) == Some("keys"));
+    let keys = fields.iter().find(|field| values.as_text(field[0]) == Some("keys"));
     keys.and_then(|field| values.list(field[1])).unwrap_or_default()
 }
 

@@ -29,8 +29,8 @@ impl Receipt {
         receipt
     }
 
-    fn add_all(&mut self, values: &Values, fields: &[ValueId]) {
-        let named = fields.chunks_exact(2).map(|it| (field_name(&values.words(it[0])), it[1]));
+    fn add_all(&mut self, values: &Values, fields: &[[ValueId; 2]]) {
+        let named = fields.iter().map(|it| (field_name(&values.words(it[0])), it[1]));
         let named: Vec<_> = named.collect();
         named.iter().for_each(|(name, value)| self.add(values, name, *value));
         let offset = |wanted: &&str| {

@@ -100,13 +100,12 @@ fn describe_parts(values: &Values, side: usize, value: ValueId) -> String {
 
 /// Whether a list element or map value, at any depth, satisfies `matches`.
 fn has_part(values: &Values, value: ValueId, matches: &mut impl FnMut(ValueId) -> bool) -> bool {
-    let (parts, stride) = match values.shape(value) {
-        Shape::List(parts) => (parts, 1),
-        // The keys and values of a map alternate.
-        Shape::Map([_, parts @ ..]) => (parts, 2),
-        _ => return false,
-    };
-    parts.iter().step_by(stride).any(|part| matches(*part) || has_part(values, *part, matches))
+    let mut has_it = |part| matches(part) || has_part(values, part, matches);
+    match values.shape(value) {
+        Shape::List(parts) => parts.iter().any(|part| has_it(*part)),
+        Shape::Map(entries) => entries.iter().any(|[_, part]| has_it(*part)),
+        _ => false,
+    }
 }
 
 /// Visits the values that were [`SENT`] or [`POLLED`].
@@ -121,7 +120,7 @@ fn for_each_value(history: &History, mut visit: impl FnMut(Call<'_>, usize, Valu
                 }
                 Step::Poll { entries, .. } => std::slice::from_ref(entries),
                 Step::PollAll { entries } => match values.shape(*entries) {
-                    Shape::Map([_, lists @ ..]) => lists,
+                    Shape::Map(logs) => logs.as_flattened().get(1..).unwrap_or_default(),
                     _ => &[],
                 },
             };

@@ -33,7 +33,7 @@ pub(super) fn in_arguments(case: &Case<'_>) -> Option<String> {
     }
     let values = case.values();
     let fields = |row: &Row| match values.shape(row.input) {
-        Shape::Map(entries) if row.operation.key == ValueId::NIL => Some(entries.chunks_exact(2)),
+        Shape::Map(entries) if row.operation.key == ValueId::NIL => Some(entries.iter()),
         _ => None,
     };
 

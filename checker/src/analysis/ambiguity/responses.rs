@@ -82,8 +82,8 @@ pub(super) fn unconfirmed(case: &Case<'_>, parts: &[Part]) -> Option<Alternative
     // Returns the names of the fields of a response, and how many of them are `true`.
     let fields = |op: Op<'_>| {
         let Shape::Map(entries) = values.shape(rows.all[op.place].output) else { return None };
-        let flags = entries.iter().filter(|it| **it == ValueId::TRUE).count();
-        Some((Vec::from_iter(entries.iter().step_by(2)), flags))
+        let flags = entries.as_flattened().iter().filter(|it| **it == ValueId::TRUE).count();
+        Some((Vec::from_iter(entries.iter().map(|[name, _]| name)), flags))
     };
     let (names_of_writes, flags_of_writes): (FxHashSet<_>, Vec<_>) =
         case.successes(Kind::Update).filter_map(fields).unzip();

@@ -151,8 +151,7 @@ impl Script {
                 // Runs write 0 too, which a read must not take for a missing key.
                 let value = if self.model == "register" { number % 4 } else { number };
                 lines.operation(self.write_name(), key, json!(value), end);
-                data[key]
-                    .extend(Some(value).filter(|_| !is_down && self.writes != Writes::Rejected));
+                data[key].extend((!is_down && self.writes != Writes::Rejected).then_some(value));
             } else {
                 lines.operation("read", key, Value::Null, end);
             }

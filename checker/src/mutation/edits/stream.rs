@@ -165,7 +165,7 @@ fn polled_by_step(values: &Values, step: ValueId) -> impl Iterator<Item = (Value
         Some(Shape::Map(logs)) => logs,
         _ => &[],
     };
-    let logs = logs.chunks_exact(2).filter_map(|log| Some((log[0], values.list(log[1])?)));
+    let logs = logs.iter().filter_map(|log| Some((log[0], values.list(log[1])?)));
     logs.filter(|(_, list)| are_entries(values, list))
 }
 

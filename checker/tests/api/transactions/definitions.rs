@@ -291,6 +291,7 @@ impl Oracle {
                 all.clone().filter(|place| self.is_reader(*place) && self.has_place(order, *place));
             let explained = explained.fold(0, |all, reader| all | 1 << reader);
             let mut versions = Vec::new();
+            #[expect(clippy::needless_range_loop, reason = "it indexes the writes of each member")]
             for key in 0..KEYS {
                 let writers =
                     order.iter().filter(|at| self.members[**at].last_write[key].is_some());

@@ -3,8 +3,7 @@
 use std::ffi::OsStr;
 use std::io;
 
-use fuser::{Errno, FileAttr, FileType};
-use rustix::fs::XattrFlags;
+use fuser::{Errno, FileAttr, FileType, XattrFlags};
 
 use super::LossyFilesystem;
 use crate::disk::{Disk, SET_GROUP};
@@ -81,10 +80,10 @@ impl LossyFilesystem {
             let sizes = others.map(|(name, value)| name.len() + value.len());
             let sizes = sizes.chain(value.map(|value| name.len() + value.len()));
             let exists = values.contains_key(name);
-            if exists && flags.contains(XattrFlags::CREATE) {
+            if exists && flags.contains(XattrFlags::XATTR_CREATE) {
                 return Err(rustix::io::Errno::EXIST.into());
             }
-            if !exists && flags.contains(XattrFlags::REPLACE) {
+            if !exists && flags.contains(XattrFlags::XATTR_REPLACE) {
                 return Err(rustix::io::Errno::NODATA.into());
             }
             if sizes.map(|size| size + XATTR_OVERHEAD).sum::<usize>() > XATTR_SPACE {

@@ -10,8 +10,8 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use fuser::{Errno, FileAttr, FileHandle, FileType, INodeNo, RenameFlags};
-use rustix::fs::{FallocateFlags, SeekFrom};
+use fuser::{Errno, FallocateFlags, FileAttr, FileHandle, FileType, INodeNo, RenameFlags, Whence};
+use rustix::fs::SeekFrom;
 
 use crate::disk::{Disk, Kind, Location};
 use crate::journal::Inode;
@@ -129,27 +129,35 @@ impl LossyFilesystem {
     }
 
     /// Reserves blocks, zeroes a range, or punches a hole. The kernel refuses all other modes.
-    fn allocate(&self, inode: Inode, offset: u64, length: u64, mode: i32) -> Result<(), Errno> {
-        let mode = FallocateFlags::from_bits_retain(mode as u32);
+    fn allocate(
+        &self,
+        inode: Inode,
+        offset: u64,
+        length: u64,
+        mode: FallocateFlags,
+    ) -> Result<(), Errno> {
         let end = offset + length;
         self.with(|disk| {
-            if mode.intersects(FallocateFlags::PUNCH_HOLE | FallocateFlags::ZERO_RANGE) {
+            if mode.intersects(
+                FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_ZERO_RANGE,
+            ) {
                 disk.punch(inode, offset..end)?;
             }
-            if mode.contains(FallocateFlags::PUNCH_HOLE) {
+            if mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE) {
                 return Ok(());
             }
             disk.objects.reserve(inode, offset..end)?;
-            let size_min = if mode.contains(FallocateFlags::KEEP_SIZE) { 0 } else { end };
+            let size_min = if mode.contains(FallocateFlags::FALLOC_FL_KEEP_SIZE) { 0 } else { end };
             disk.allocate(inode, size_min)
         })
     }
 
     /// Finds the next data or hole.
-    fn seek(&self, inode: Inode, offset: i64, whence: i32) -> Result<u64, Errno> {
-        const SEEK_DATA: i32 = 3;
-        let offset = u64::try_from(offset).map_err(|_| Errno::ENXIO)?;
-        let to = if whence == SEEK_DATA { SeekFrom::Data(offset) } else { SeekFrom::Hole(offset) };
+    fn seek(&self, inode: Inode, offset: u64, whence: Whence) -> Result<u64, Errno> {
+        let to = match whence {
+            Whence::Data => SeekFrom::Data(offset),
+            Whence::Hole => SeekFrom::Hole(offset),
+        };
         self.with(|disk| Ok(rustix::fs::seek(disk.objects.file(inode)?, to)?))
     }
 

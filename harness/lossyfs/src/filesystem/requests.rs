@@ -3,15 +3,16 @@
 use std::ffi::OsStr;
 use std::io;
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, OpenFlags, Owner, RenameFlags,
+    Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
+    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, Mode, OpenFlags, Owner, RenameFlags,
     ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl,
-    ReplyLseek, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
+    ReplyLseek, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request, SecurityContext, SetAttr,
+    TimeOrNow, Whence, WriteFlags, XattrFlags,
 };
-use rustix::fs::{FallocateFlags, OFlags, XattrFlags};
+use rustix::fs::OFlags;
 
 use super::faulty::Write;
 use super::{LossyFilesystem, lock};
@@ -26,8 +27,8 @@ const WRITE_MAX: u32 = 1 << 20;
 /// Pages stay valid when a file is opened, and so memory maps do: nothing else changes the file.
 const KEEP_CACHE: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
 
-fn kind(kind: FileType, mode: u32, owner: Owner) -> Kind {
-    Kind { kind, permissions: (mode & 0o7777) as u16, user: owner.uid, group: owner.gid, device: 0 }
+fn kind(kind: FileType, mode: Mode, owner: Owner) -> Kind {
+    Kind { kind, permissions: mode.bits(), user: owner.uid, group: owner.gid, device: 0 }
 }
 
 /// Responds with what the kernel wants to know of a file.
@@ -66,12 +67,10 @@ impl LossyFilesystem {
 
 impl Filesystem for LossyFilesystem {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
-        // All are optional. Without the first, the kernel reads an extended attribute before
+        // Both are optional. Without the first, the kernel reads an extended attribute before
         // every write.
         let _ = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
         let _ = config.add_capabilities(InitFlags::FUSE_HAS_IOCTL_DIR);
-        // Otherwise `io_submit` would wait for a slow disk.
-        let _ = config.add_capabilities(InitFlags::FUSE_ASYNC_DIO);
         let refused = |_| io::Error::other("the kernel rejected the maximum write size");
         config.set_max_write(WRITE_MAX).map(drop).map_err(refused)
     }
@@ -95,21 +94,12 @@ impl Filesystem for LossyFilesystem {
         &self,
         _: &Request,
         inode: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
         drops_privileges: bool,
         reply: ReplyAttr,
     ) {
+        let SetAttr { mode, uid, gid, size, atime, mtime, .. } = changes;
         let now = lock(&self.disk).now();
         let time = |time| match time {
             TimeOrNow::SpecificTime(time) => time,
@@ -125,7 +115,7 @@ impl Filesystem for LossyFilesystem {
             disk.journal.touched(inode.0);
             disk.changes += 1;
             let attributes = &mut disk.get(inode.0)?.attributes;
-            attributes.perm = mode.map_or(attributes.perm, |mode| (mode & 0o7777) as u16);
+            attributes.perm = mode.map_or(attributes.perm, |mode| mode.bits());
             attributes.uid = uid.unwrap_or(attributes.uid);
             attributes.gid = gid.unwrap_or(attributes.gid);
             attributes.atime = atime.map_or(attributes.atime, time);
@@ -151,19 +141,14 @@ impl Filesystem for LossyFilesystem {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        of: FileType,
+        mode: Mode,
+        _: Mode,
         device: u32,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        let of = match rustix::fs::FileType::from_raw_mode(mode) {
-            rustix::fs::FileType::CharacterDevice => FileType::CharDevice,
-            rustix::fs::FileType::BlockDevice => FileType::BlockDevice,
-            rustix::fs::FileType::Fifo => FileType::NamedPipe,
-            rustix::fs::FileType::Socket => FileType::Socket,
-            _ => FileType::RegularFile,
-        };
         let kind = Kind { device, ..kind(of, mode, owner) };
         reply_entry(self.make(parent, name, kind, Path::new("")), reply);
     }
@@ -173,9 +158,10 @@ impl Filesystem for LossyFilesystem {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        mode: Mode,
+        _: Mode,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let kind = kind(FileType::Directory, mode, owner);
@@ -189,9 +175,11 @@ impl Filesystem for LossyFilesystem {
         name: &OsStr,
         target: &Path,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        reply_entry(self.make(parent, name, kind(FileType::Symlink, 0o777, owner), target), reply);
+        let kind = kind(FileType::Symlink, Mode::from_bits_retain(0o777), owner);
+        reply_entry(self.make(parent, name, kind, target), reply);
     }
 
     fn create(
@@ -199,11 +187,12 @@ impl Filesystem for LossyFilesystem {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
-        _: i32,
+        mode: Mode,
+        _: Mode,
+        _: OpenFlags,
         _: bool,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let kind = kind(FileType::RegularFile, mode, owner);
@@ -214,11 +203,12 @@ impl Filesystem for LossyFilesystem {
         &self,
         _: &Request,
         parent: INodeNo,
-        mode: u32,
-        _: u32,
-        _: i32,
+        mode: Mode,
+        _: Mode,
+        _: OpenFlags,
         _: bool,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let kind = kind(FileType::RegularFile, mode, owner);
@@ -365,11 +355,10 @@ impl Filesystem for LossyFilesystem {
         _: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
-        let frees =
-            FallocateFlags::from_bits_retain(mode as u32).contains(FallocateFlags::PUNCH_HOLE);
+        let frees = mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE);
         let needed = if frees { 0..0 } else { offset..offset + length };
         self.after(self.decide_write(inode.0, request.pid(), needed), move |this, injected| {
             reply_empty(
@@ -384,12 +373,12 @@ impl Filesystem for LossyFilesystem {
         _: &Request,
         file: INodeNo,
         _: FileHandle,
-        offset: i64,
-        whence: i32,
+        offset: u64,
+        whence: Whence,
         reply: ReplyLseek,
     ) {
         match self.seek(file.0, offset, whence) {
-            Ok(offset) => reply.offset(offset as i64),
+            Ok(offset) => reply.offset(offset),
             Err(error) => reply.error(error),
         }
     }
@@ -400,16 +389,16 @@ impl Filesystem for LossyFilesystem {
         inode: INodeNo,
         name: &OsStr,
         value: &[u8],
-        flags: i32,
+        flags: XattrFlags,
         _: u32,
+        _: bool,
         reply: ReplyEmpty,
     ) {
-        let flags = XattrFlags::from_bits_retain(flags as u32);
         reply_empty(self.change_xattr(inode.0, name, Some(value), flags), reply);
     }
 
     fn removexattr(&self, _: &Request, inode: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        reply_empty(self.change_xattr(inode.0, name, None, XattrFlags::REPLACE), reply);
+        reply_empty(self.change_xattr(inode.0, name, None, XattrFlags::XATTR_REPLACE), reply);
     }
 
     fn getxattr(&self, _: &Request, inode: INodeNo, name: &OsStr, room: u32, reply: ReplyXattr) {

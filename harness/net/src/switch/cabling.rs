@@ -1,15 +1,16 @@
 //! Creates the network namespaces of a run, and the virtual cables between them.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, AsRawFd};
 use std::sync::OnceLock;
 
 use netns::{Namespace, PacketSocket};
-use rtnetlink::packet_route::link::{InfoData, InfoVeth, LinkAttribute, LinkMessage};
+use rtnetlink::packet_route::link::{InfoData, InfoVeth, LinkMessage};
 use rtnetlink::packet_route::route::RouteScope;
 use rtnetlink::{
-    Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth, RouteMessageBuilder,
+    AddressMessageBuilder, Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth,
+    RouteMessageBuilder,
 };
 use rustix::net::netdevice::name_to_index;
 
@@ -47,7 +48,7 @@ pub(super) fn is_private() -> io::Result<bool> {
 pub(super) fn disconnect(switch: &Namespace, port: &str) -> io::Result<()> {
     switch.within(|| {
         configure(async |netlink| {
-            netlink.link().del(index(port)?).execute().await.map_err(io::Error::other)
+            netlink.link().del_ifindex(index(port)?).execute().await.map_err(io::Error::other)
         })
     })
 }
@@ -74,7 +75,7 @@ pub(super) fn renew(end: &Namespace, address: Ipv4Addr) -> io::Result<()> {
     let new = Namespace::create()?;
     end.within(|| {
         configure(async |netlink| {
-            let link = LinkUnspec::new_with_index(index(INTERFACE)?);
+            let link = LinkUnspec::new_with_ifindex(index(INTERFACE)?);
             let link = link.setns_by_fd(new.as_fd().as_raw_fd()).build();
             netlink.link().set(link).execute().await.map_err(io::Error::other)
         })
@@ -100,7 +101,7 @@ pub(super) fn bridge(hub: &Namespace, ends: &[(&Namespace, Ipv4Addr)]) -> io::Re
             for (number, (end, address)) in ends.iter().enumerate() {
                 let port = format!("port{number}");
                 add(netlink, cable(&port, end, *address)).await?;
-                let join = LinkUnspec::new_with_index(index(&port)?).controller(bridge).build();
+                let join = LinkUnspec::new_with_ifindex(index(&port)?).controller(bridge).build();
                 netlink.link().set(join).execute().await.map_err(io::Error::other)?;
             }
             Ok(())
@@ -120,10 +121,12 @@ fn set_address(end: &Namespace, address: Ipv4Addr) -> io::Result<()> {
             set_up(netlink, LOOPBACK).await?;
             set_up(netlink, INTERFACE).await?;
             let interface = index(INTERFACE)?;
-            let add = netlink.address().add(interface, IpAddr::V4(address), PREFIX_BITS);
-            add.execute().await.map_err(io::Error::other)?;
+            let own = AddressMessageBuilder::<Ipv4Addr>::new().ifindex(interface);
+            let own = own.address(address, PREFIX_BITS).build();
+            netlink.address().add(own).execute().await.map_err(io::Error::other)?;
             for (prefix, bits) in ROUTES {
-                let route = RouteMessageBuilder::<Ipv4Addr>::new().destination_prefix(prefix, bits);
+                let route =
+                    RouteMessageBuilder::<Ipv4Addr>::new_static().destination_prefix(prefix, bits);
                 let route = route.output_interface(interface).scope(RouteScope::Link).build();
                 netlink.route().add(route).execute().await.map_err(io::Error::other)?;
             }
@@ -138,14 +141,14 @@ fn cable(port: &str, end: &Namespace, address: Ipv4Addr) -> LinkMessage {
     let there = LinkMessageBuilder::<LinkUnspec>::new()
         .name(INTERFACE)
         .address(link_layer_address(address).into())
-        .append_extra_attribute(LinkAttribute::NetNsFd(end.as_fd().as_raw_fd()))
+        .setns_by_fd(end.as_fd().as_raw_fd())
         .build();
     let here = LinkMessageBuilder::<LinkVeth>::new(port, INTERFACE).up();
-    here.set_info_data(InfoData::Veth(InfoVeth::Peer(there))).build()
+    here.set_info_data(InfoData::Veth(vec![InfoVeth::Peer(there)])).build()
 }
 
 async fn set_up(netlink: &Handle, interface: &str) -> io::Result<()> {
-    let link = LinkUnspec::new_with_index(index(interface)?).up().build();
+    let link = LinkUnspec::new_with_ifindex(index(interface)?).up().build();
     netlink.link().set(link).execute().await.map_err(io::Error::other)
 }
 

@@ -27,10 +27,9 @@ pub(super) fn write_ip(header: &mut [u8]) {
 }
 
 fn sum(bytes: &[u8]) -> u64 {
-    let mut pairs = bytes.chunks_exact(2);
-    let whole: u64 =
-        pairs.by_ref().map(|pair| u64::from(u16::from_be_bytes([pair[0], pair[1]]))).sum();
-    whole + pairs.remainder().first().map_or(0, |last| u64::from(*last) << 8)
+    let (pairs, rest) = bytes.as_chunks();
+    let whole: u64 = pairs.iter().map(|pair| u64::from(u16::from_be_bytes(*pair))).sum();
+    whole + rest.first().map_or(0, |last| u64::from(*last) << 8)
 }
 
 fn fold(mut sum: u64) -> u16 {

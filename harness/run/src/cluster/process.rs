@@ -31,7 +31,7 @@ const SECOND_GRACE: Duration = Duration::from_secs(5);
 pub struct StartError {
     pub(super) pid: u32,
     why: Unready,
-    pub(super) output: LastOutput,
+    pub(super) output: Box<LastOutput>,
     /// What a program must do to be ready.
     hint: String,
 }
@@ -291,7 +291,7 @@ impl Process {
             }
             _ => LastOutput::read(&self.log),
         };
-        Err(StartError { pid: self.pid, why, output, hint: system.ready_hint() })
+        Err(StartError { pid: self.pid, why, output: output.into(), hint: system.ready_hint() })
     }
 
     /// Stops waiting for readiness: from now on, an exit is a crash.
@@ -424,10 +424,10 @@ mod tests {
         let output = LastOutput::read(log.path());
         assert_eq!(output.lines[1], "\\u001b[2Jbind: Address already in use");
         assert!(output.to_string().len() < 2_000);
-        let ended = |output| StartError {
+        let ended = |output: LastOutput| StartError {
             pid: 7,
             why: Unready::Ended { status: ProcessEnd::Exited(1) },
-            output,
+            output: output.into(),
             hint: String::new(),
         };
         assert!(ended(output).is_address_in_use());

@@ -102,7 +102,7 @@ impl Cluster {
             incarnation: self.incarnation(name),
             pid: error.pid,
             status: error.own_end()?.clone(),
-            output: error.output.clone(),
+            output: (*error.output).clone(),
             is_supervised: false,
         })
     }

@@ -130,7 +130,7 @@ fn with_unlimited_list(elements: i64) -> Store {
     let steps: Vec<_> = (0..elements).map(|element| append("k", element)).collect();
     for (steps, index) in steps.chunks(40_000).zip(2..) {
         let command = Command::Transaction { steps: steps.to_vec() };
-        let entry = postcard::to_stdvec(&Proposal::Plain(command)).unwrap();
+        let entry = postcard::to_vec(&Proposal::Plain(command)).unwrap();
         let (proposal, limits) = Proposal::from_entry(&entry).unwrap();
         store.apply_within(&limits, index, &proposal).unwrap();
     }

@@ -23,7 +23,7 @@ use crate::import::records::entries::Entries;
 use crate::import::records::record::Record;
 
 /// Column separators: of CSV, of CSV with decimal commas, and of cells copied from a spreadsheet.
-const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+const SEPARATORS: [u8; 3] = *b",;\t";
 
 /// The line that names the columns is one of the first: a title may stand above it.
 const HEAD_LINES_MAX: usize = 20;

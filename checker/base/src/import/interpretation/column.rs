@@ -76,11 +76,8 @@ impl Column {
     fn record_written(&mut self, values: &Values, value: ValueId) {
         self.maps.extend(field_names(values, value));
         match values.shape(value) {
-            Shape::List(parts) | Shape::Map(parts) => {
-                parts.iter().for_each(|part| self.record_written(values, *part))
-            }
             Shape::Text(_) | Shape::Bool(_) => _ = self.written.insert(value),
-            _ => {}
+            shape => shape.parts().iter().for_each(|part| self.record_written(values, *part)),
         }
     }
 
@@ -188,7 +185,7 @@ pub fn is_read(f: &str) -> bool {
 /// Lists the field names of a map; nothing for any other value.
 fn field_names(values: &Values, map: ValueId) -> Option<Vec<ValueId>> {
     let Shape::Map(entries) = values.shape(map) else { return None };
-    Some(entries.iter().step_by(2).copied().collect())
+    Some(entries.iter().map(|[name, _]| *name).collect())
 }
 
 fn boolean_reads<'a>(rows: &'a Rows, names: &'a [String]) -> impl Iterator<Item = &'a Row> {

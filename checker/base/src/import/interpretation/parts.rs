@@ -76,7 +76,7 @@ impl Parts {
         match (values.shape(value), self.0.get_mut(path)) {
             (Shape::Nil, _) => {}
             (Shape::Map(parts), _) => {
-                for part in parts.chunks_exact(2) {
+                for part in parts {
                     self.add(values, &[path, &part[..1]].concat(), place, part[1]);
                 }
             }

@@ -30,7 +30,7 @@ impl Wrappers {
     pub fn parts(&mut self, values: &Values, map: ValueId) -> Option<Wrapper> {
         let Shape::Map(entries) = values.shape(map) else { return None };
         let mut wrapper = Wrapper::default();
-        for entry in entries.chunks_exact(2) {
+        for entry in entries {
             let name = entry[0];
             let value = entry[1];
             let written = values.as_text(name).unwrap_or_default();
@@ -112,9 +112,7 @@ pub fn is_empty(values: &Values, value: ValueId) -> bool {
 /// Whether an output says no more than that its operation succeeded or did not.
 pub fn is_acknowledgement(values: &Values, output: ValueId) -> bool {
     match values.shape(output) {
-        Shape::Map(entries) => {
-            entries.chunks_exact(2).all(|entry| is_acknowledgement(values, entry[1]))
-        }
+        Shape::Map(entries) => entries.iter().all(|entry| is_acknowledgement(values, entry[1])),
         _ => is_empty(values, output) || outcome(values, output).is_some(),
     }
 }

@@ -40,8 +40,7 @@ pub(super) fn entries<'a>(
         .flat_map(|kind| history.field_entries().filter(move |(_, name, _)| *name == kind));
     notes.flat_map(move |(place, _, note)| {
         let fields = if let Shape::Map(fields) = values.shape(note) { fields } else { &[] };
-        // Names and values alternate.
-        fields.chunks_exact(2).map(move |entry| (place, entry[0], entry[1]))
+        fields.iter().map(move |entry| (place, entry[0], entry[1]))
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv6Addr, SocketAddrV6};
 
-use rtnetlink::Handle;
+use rtnetlink::{AddressMessageBuilder, Handle};
 
 use super::*;
 
@@ -21,8 +21,13 @@ fn member(switch: &Switch, node: &str) -> UdpSocket {
 /// Gives a node another address, and returns a listener there once the kernel lets it be used.
 fn listen_at_new(switch: &Switch, node: &str, address: IpAddr, bits: u8) -> TcpListener {
     let add = async |netlink: &Handle| {
-        let add = netlink.address().add(cabling::index("eth0")?, address, bits);
-        add.execute().await.map_err(io::Error::other)
+        let new = AddressMessageBuilder::<IpAddr>::new().ifindex(cabling::index("eth0")?);
+        netlink
+            .address()
+            .add(new.address(address, bits).build())
+            .execute()
+            .await
+            .map_err(io::Error::other)
     };
     within(switch, node, || cabling::configure(add)).unwrap();
     let deadline = Instant::now() + PATIENCE;

@@ -92,7 +92,7 @@ impl Sim {
             Operation::Read => Input::Read { id, forward },
             Operation::Change(command) => Input::Propose {
                 id,
-                command: postcard::to_stdvec(&Proposal::Plain(command)).expect("our own command"),
+                command: postcard::to_vec(&Proposal::Plain(command)).expect("our own command"),
             },
         };
         self.step(target, input);

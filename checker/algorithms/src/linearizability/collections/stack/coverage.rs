@@ -140,7 +140,7 @@ impl Coverers {
             let mut leaf = end / LEAF + 1;
             while leaf < self.leaves.len() {
                 self.leaves[leaf] ^= name;
-                leaf += leaf & leaf.wrapping_neg();
+                leaf += leaf.isolate_lowest_one();
             }
         }
     }

@@ -281,7 +281,7 @@ impl Clusters {
                 table[slot] = *place;
                 used[slot / 64] |= 1 << (slot % 64);
             }
-            for (bits, places) in used.iter_mut().zip(table.chunks_exact(64)) {
+            for (bits, places) in used.iter_mut().zip(table.as_chunks::<64>().0) {
                 while *bits != 0 {
                     take(places[bits.trailing_zeros() as usize] as usize)?;
                     *bits &= *bits - 1;

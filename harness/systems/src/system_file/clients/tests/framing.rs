@@ -107,7 +107,7 @@ fn violation_that_needs_a_marked_outcome_is_unknown() {
     ] {
         let mut lines = Vec::new();
         for (f, end, value, error) in [("write", "ok", json!(12), None)].iter().chain(&operations) {
-            let argument = Some(value).filter(|_| *f != "read");
+            let argument = (*f != "read").then_some(value);
             lines.push(json!({ "process": 0, "type": "invoke", "f": f, "value": argument }));
             lines
                 .push(json!({ "process": 0, "type": end, "f": f, "value": value, "error": error }));

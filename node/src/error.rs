@@ -26,12 +26,8 @@ pub enum Error {
     Snapshot(#[from] kv::RestoreError),
     /// The metadata of its own snapshot cannot be decoded.
     #[error("cannot decode the state in the snapshot: {0}")]
-    SnapshotMeta(DecodeError),
+    SnapshotMeta(kv::DecodeError),
     /// Another error of the operating system.
     #[error(transparent)]
     Io(#[from] std::io::Error),
 }
-
-/// Why bytes in postcard's format are not a value of the expected type.
-pub(crate) type DecodeError =
-    postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>;

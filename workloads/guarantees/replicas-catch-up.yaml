@@ -16,7 +16,7 @@ faults:
   # Replicas that have fallen behind are needed at once.
   - after: recovery
     sequence:
-      - { inject: [partition: { isolate: minority }] }
+      - { inject: [partition: { shape: minority }] }
       - { wait: 1s }
       - { on: { served: { writes: 20 } } }
       - { heal: all }

@@ -5,6 +5,7 @@
 //! control a terminal or reorder the text, and cut what is too long.
 
 use serde_json::Value;
+use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
 /// Longer lists are shown by their ends.
 const ELEMENTS_MAX: usize = 12;
@@ -106,9 +107,10 @@ fn is_printable(character: char) -> bool {
     if character.is_ascii() {
         return !character.is_ascii_control();
     }
-    // `escape_debug` knows the categories of Unicode. It escapes an accent only at the beginning of
-    // a text, so one letter goes before.
-    String::from_iter(['x', character]).escape_debug().nth(1) == Some(character)
+    !matches!(
+        character.general_category_group(),
+        GeneralCategoryGroup::Other | GeneralCategoryGroup::Separator
+    )
 }
 
 #[cfg(test)]

@@ -166,11 +166,14 @@ fn waived(history: &History) -> BTreeSet<&str> {
     lines.filter_map(|event| event.fault.as_deref()).collect()
 }
 
-/// The faults of rules that need not fire at all, and those that a command has healed early or
-/// waived.
+/// The faults of storms and of rules that need not fire at all, and those that a command has healed
+/// early or waived.
 fn may_miss<'a>(history: &'a History, rules: &[RuleExpectation]) -> BTreeSet<&'a str> {
-    let optional: BTreeSet<_> =
-        rules.iter().filter(|rule| rule.at_least == 0).map(|rule| rule.rule as u64).collect();
+    let optional: BTreeSet<_> = rules
+        .iter()
+        .filter(|rule| rule.at_least == 0 || rule.in_storm)
+        .map(|rule| rule.rule as u64)
+        .collect();
     let of_rule =
         |event: &&Event| FaultLine::of(event).rule().is_some_and(|rule| optional.contains(&rule));
     let is_optional =

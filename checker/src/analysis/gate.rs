@@ -187,6 +187,9 @@ fn figures(evidence: &Evidence<'_>, turn: &Turn<'_>) -> String {
     for (what, time) in [("longest outage", outage), ("all nodes back after", slowest)] {
         figures.extend(time.map(|time| format!("{what} {:.1} s", time as f64 / 1e9)));
     }
+    let slowdown = evidence.lines(turn).find_map(|line| FaultLine::of(line).slowdown());
+    figures
+        .extend(slowdown.filter(|it| *it > 1).map(|it| format!("its storm was {it} times slower")));
     figures.join("; ")
 }
 

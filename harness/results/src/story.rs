@@ -8,6 +8,8 @@ use faultline_base::console::counted;
 
 /// The most faults of one incident that are named.
 const FAULTS_MAX: usize = 4;
+/// How many faults before a violation are listed, if its incident has too many to name.
+const LAST_FAULTS: usize = 6;
 /// The most leaders that are named between the first and the last of an incident.
 const LEADERS_BETWEEN_MAX: usize = 1;
 
@@ -81,6 +83,35 @@ impl<'a> Story<'a> {
             verdict,
         };
         Self { incidents: (1..).zip(&verdict.incidents).map(row).collect(), entries }
+    }
+
+    /// Lists the last faults before the first violation, if it is in a storm of faults. The row of
+    /// its incident names only the first ones.
+    pub(crate) fn last_faults(&self) -> String {
+        let row =
+            self.incidents.iter().find(|it| it.has_first_violation && it.faults.len() > FAULTS_MAX);
+        let Some(row) = row else { return String::new() };
+        let seen = self.entries[0].proof.time.unwrap_or(u64::MAX);
+        let mut faults = Vec::from_iter(
+            row.verdict.faults.iter().filter(|it| it.effective && it.began <= Some(seen)),
+        );
+        faults.sort_by_key(|fault| fault.began);
+        let mut text = String::from("\nThe last faults before the violation\n");
+        for fault in &faults[faults.len().saturating_sub(LAST_FAULTS)..] {
+            text +=
+                &format!(" {}  {}\n", tenths(fault.began.unwrap_or_default()), with_length(fault));
+        }
+        text
+    }
+}
+
+/// `kill n2, 0.7 s`
+fn with_length(fault: &FaultReport) -> String {
+    match fault.began.zip(fault.ended) {
+        Some((began, ended)) => {
+            format!("{}, {}", fault.action, tenths(ended.saturating_sub(began)))
+        }
+        None => fault.action.clone(),
     }
 }
 
@@ -225,13 +256,7 @@ impl IncidentRow<'_> {
     }
 
     fn faults(&self) -> String {
-        let named = |fault: &&FaultReport| match fault.began.zip(fault.ended) {
-            Some((began, ended)) => {
-                format!("{}, {}", fault.action, tenths(ended.saturating_sub(began)))
-            }
-            None => fault.action.clone(),
-        };
-        let mut all = Vec::from_iter(self.faults.iter().take(FAULTS_MAX).map(named));
+        let mut all = Vec::from_iter(self.faults.iter().take(FAULTS_MAX).copied().map(with_length));
         if self.faults.len() > FAULTS_MAX {
             all.push("…".into());
         }

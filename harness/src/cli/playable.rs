@@ -35,7 +35,8 @@ impl Fitting<'_> {
     fn unplayable(&self, workload: &Workload, settings: &[Setting]) -> Vec<Setting> {
         let mut unplayable = Vec::new();
         for (place, guarantee) in workload.guarantees.iter().enumerate() {
-            let alone = [settings, &[Setting::only(&guarantee.name)]].concat();
+            // Its rules may need one of the earlier guarantees.
+            let alone = [settings, &unplayable, &[Setting::only(&guarantee.name)]].concat();
             if workload.rules_of(guarantee).next().is_some()
                 && let Some(why) = self.obstacle_on_any_links(&alone)
             {

@@ -94,6 +94,16 @@ fn run_replays_and_shrinks_without_the_file_of_its_guarantee() {
 }
 
 #[test]
+fn new_gate_of_the_reference_node_has_every_guarantee_of_a_cluster() {
+    let place = Place::new();
+    for nodes in ["3", "4", "5"] {
+        let file = format!("{nodes}.yaml");
+        check(&place, &["new", &file, "--nodes", nodes], 0, &[]);
+        assert_eq!(place.read(&file).matches("\n  - ").count(), 9, "{}", place.read(&file));
+    }
+}
+
+#[test]
 fn machine_that_lacks_a_fault_cannot_pass_its_guarantee() {
     let place = Place::new();
     let missing = ["--pretend-missing", "lossy-disk"];

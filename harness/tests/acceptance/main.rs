@@ -17,3 +17,4 @@ mod schedule;
 mod search;
 mod sequences;
 mod starvation;
+mod storm;

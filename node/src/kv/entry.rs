@@ -9,7 +9,10 @@
 
 use super::command::Proposal;
 use super::limits::Limits;
-use crate::error::DecodeError;
+
+/// Why bytes in postcard's format are not a value of the expected type.
+pub type DecodeError =
+    postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>;
 
 /// The mark for [`Limits::CURRENT`]. Other limits need another mark.
 const MARK: u8 = 1;

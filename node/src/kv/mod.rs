@@ -39,6 +39,7 @@ mod tests;
 mod transaction;
 
 pub use self::command::{Answer, Command, Outcome, Proposal, Query, Step};
+pub use self::entry::DecodeError;
 pub use self::limits::{
     ANSWER_BYTES_MAX, Limits, OBJECT_BYTES_MAX, RESULTS_MAX, SESSION_BYTES_MAX, SESSIONS_BYTES_MAX,
     SESSIONS_MAX,

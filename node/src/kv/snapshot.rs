@@ -33,7 +33,7 @@ pub enum RestoreError {
     Version(Option<u8>),
     /// The bytes cannot be decoded.
     #[error("malformed snapshot: {0}")]
-    Malformed(crate::error::DecodeError),
+    Malformed(super::entry::DecodeError),
     /// The bytes are not the canonical form of their state.
     #[error("a snapshot in another order")]
     NotCanonical,

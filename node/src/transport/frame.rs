@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::error::DecodeError;
+use crate::kv::DecodeError;
 
 /// The maximal size of a received frame.
 pub const FRAME_BYTES_MAX: usize = 4 * 1024 * 1024;

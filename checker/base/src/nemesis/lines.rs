@@ -134,6 +134,7 @@ lines! {
         // The schedule.
         rule: number,
         occurrence: number,
+        slowdown: number,
         events: number,
         event: json,
         missed: text,

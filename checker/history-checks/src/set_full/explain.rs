@@ -39,6 +39,8 @@ impl<'a> Set<'a> {
             describe_process(lacking),
             describe_interval(lacking)
         ));
+        let last = self.read_view(element.last_absent).filter(|_| !is_on_one_node);
+        shown.extend(last.filter(|last| last.invoked_time() > lacking.invoked_time()));
         let gap = self.describe_gap(element, lacking);
         // Fingerprints end in `: known`, here and below.
         let fingerprint = if is_on_one_node {

@@ -24,11 +24,11 @@ fn what_was_acknowledged_and_read_is_valid() {
 #[test]
 fn element_missing_in_all_later_reads_is_lost() {
     let text = add(1, 7) + &add(1, 8) + &read(2, "[7,8]") + &read(3, "[8]") + &read(2, "[8]");
-    let culprits = ["1 add 7 ok", "2 read -> [7,8] ok", "2 read -> [8] ok"];
+    let culprits = ["1 add 7 ok", "2 read -> [7,8] ok", "3 read -> [8] ok", "2 read -> [8] ok"];
     check_invalid(
         Model::SetFull,
         &text,
-        "element 7 is lost: known at 0.001 s, missing in a read that began at 0.008 s",
+        "element 7 is lost: known at 0.001 s, missing in a read that began at 0.006 s",
         &culprits,
     );
     // An add of unknown outcome is known as soon as a client saw it.

@@ -49,7 +49,13 @@ fn cut_between_silent_nodes_counts_only_if_they_stay_silent() {
 }
 
 fn rule(times: u64, at_least: u64) -> RuleExpectation {
-    RuleExpectation { rule: 1, what: "every 5s: kill".into(), times: Some(times), at_least }
+    RuleExpectation {
+        rule: 1,
+        what: "every 5s: kill".into(),
+        times: Some(times),
+        at_least,
+        in_storm: false,
+    }
 }
 
 /// A kill that was injected as this occurrence of rule 1, and healed.

@@ -140,20 +140,30 @@ impl<'a> Evidence<'a> {
                 incidents.any(|it| it.end().saturating_sub(it.healed.unwrap_or_default()) > limit)
             }
             Subject::Nodes => incidents.any(|incident| !incident.exited.is_empty()),
-            Subject::PowerLoss => self.faults(turn).any(|fault| fault.kind == "power_loss"),
+            Subject::PowerLoss => {
+                self.faults_of(&turn.guarantee.rules).any(|fault| fault.kind == "power_loss")
+            }
             Subject::End | Subject::History => false,
         }
     }
 
     fn without_effect(&self, turn: &Turn<'_>) -> Option<&'a FaultReport> {
-        self.faults(turn).find(|fault| !fault.effective)
+        for rule in &turn.guarantee.rules {
+            let faults = Vec::from_iter(self.faults_of(&[*rule]));
+            let is_in_storm =
+                self.plan.expect.faults.iter().any(|it| it.rule as u64 == *rule && it.in_storm);
+            let may_miss = is_in_storm && faults.iter().any(|fault| fault.effective);
+            if let Some(missed) = faults.into_iter().find(|fault| !may_miss && !fault.effective) {
+                return Some(missed);
+            }
+        }
+        None
     }
 
-    /// Lists the faults of a guarantee, also those that were never injected.
-    fn faults(&self, turn: &Turn<'_>) -> impl Iterator<Item = &'a FaultReport> + use<'a> {
-        let is_own = |line: &&Event| {
-            FaultLine::of(line).rule().is_some_and(|rule| turn.guarantee.rules.contains(&rule))
-        };
+    /// Lists the faults of some rules, also those that were never injected.
+    fn faults_of(&self, rules: &[u64]) -> impl Iterator<Item = &'a FaultReport> + use<'a> {
+        let is_own =
+            |line: &&Event| FaultLine::of(line).rule().is_some_and(|rule| rules.contains(&rule));
         let ids =
             Vec::from_iter(self.history.nemesis().iter().filter(is_own).flat_map(|it| &it.fault));
         self.verdict.faults.iter().filter(move |fault| ids.contains(&&fault.id))

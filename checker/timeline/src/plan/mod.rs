@@ -106,6 +106,9 @@ pub struct RuleExpectation {
     /// How often it must fire with effect for the run to prove anything. If it is 0, faults of the
     /// rule may also be without effect.
     pub at_least: u64,
+    /// Whether it is part of a storm, in which other faults may have taken its targets.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_storm: bool,
 }
 
 /// A guarantee of a gate.
@@ -121,6 +124,9 @@ pub struct GuaranteePlan {
     /// Why it cannot pass in this run, such as a fault that the machine lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
+    /// Whether it has a storm, and the settings of the system do not force snapshots in it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_snapshots: bool,
 }
 
 impl GuaranteePlan {

@@ -57,6 +57,9 @@ fn open(info: &RunInfo, verdict: &Judgement) -> Vec<String> {
             untested.push(name);
         }
     }
+    if info.plan.guarantees.iter().any(|guarantee| guarantee.lacks_snapshots) {
+        untested.push("forced snapshot (docs/gate.md#the-storm)");
+    }
     if !untested.is_empty() {
         open.push(format!("no {}", untested.join(", no ")));
     }

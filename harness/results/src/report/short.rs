@@ -61,7 +61,7 @@ pub fn short(
 /// Formats the incidents and the violations in so many lines, if that is possible.
 fn body(story: &Story<'_>, verdict: &Judgement, lines: usize, screen: &Screen) -> String {
     if !verdict.guarantees.is_empty() {
-        let guarantees = guarantees(verdict, screen);
+        let guarantees = story.last_faults() + &guarantees(verdict, screen);
         let left = lines.saturating_sub(guarantees.lines().count());
         return violations(story, verdict, left, screen) + &guarantees;
     }

@@ -174,7 +174,7 @@ fn story(story: &Story<'_>, screen: &Screen) -> String {
         text += "\nKinds of violation\n";
         text.extend(story.entries.iter().map(|entry| format!(" {entry}\n")));
     }
-    text
+    text + &story.last_faults()
 }
 
 /// Formats the steps of a violation's explanation, and a table of its operations.

@@ -16,6 +16,7 @@
 //! 4. `occurrence` sends `Command::End`. `injector` heals the fault, and records its effect.
 
 mod by_command;
+mod chain;
 mod command;
 mod conditions;
 mod connections;

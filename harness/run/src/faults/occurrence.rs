@@ -50,7 +50,9 @@ pub(super) struct OccurrenceTask {
     /// The faults from `inject` that are active.
     injected: Vec<PlannedFault>,
     /// Whether a step has waited in vain for writes, or for a node.
-    has_stalled: bool,
+    pub(super) has_stalled: bool,
+    /// How long its steps have waited until the other nodes served without one.
+    pub(super) failovers: Vec<Duration>,
 }
 
 /// How a step came to begin.
@@ -96,6 +98,7 @@ impl Lack {
 impl OccurrenceTask {
     pub(super) fn new(
         number: usize,
+        rule: usize,
         events: &Events,
         steering: &Arc<Steering>,
         commands: &mpsc::Sender<Command>,
@@ -103,7 +106,7 @@ impl OccurrenceTask {
     ) -> Self {
         Self {
             number,
-            rule: 0,
+            rule,
             steps_begun: 0,
             events: events.clone(),
             steering: steering.clone(),
@@ -113,6 +116,7 @@ impl OccurrenceTask {
             heals: Vec::new(),
             injected: Vec::new(),
             has_stalled: false,
+            failovers: Vec::new(),
         }
     }
 
@@ -122,7 +126,6 @@ impl OccurrenceTask {
         occurrence: Occurrence,
         previous_end: Option<oneshot::Receiver<()>>,
     ) {
-        self.rule = occurrence.rule;
         tokio::time::sleep_until(self.events.start() + occurrence.at).await;
         if let Some(end) = previous_end {
             let _ = end.await;
@@ -132,36 +135,45 @@ impl OccurrenceTask {
         let is_periodic = occurrence.is_periodic;
         self.rounds(occurrence).await;
         if is_periodic {
-            for heal in self.heals {
-                let _ = heal.await;
-            }
+            self.await_heals().await;
         }
     }
 
-    /// Runs the occurrence once the cluster has recovered. Returns whether the next one may run.
-    pub(super) async fn run_after_recovery(
-        mut self,
-        occurrence: Occurrence,
+    pub(super) async fn await_heals(&mut self) {
+        for heal in self.heals.drain(..) {
+            let _ = heal.await;
+        }
+    }
+
+    /// Waits until a rule with `after` may begin, and returns how long that took. None if never.
+    pub(super) async fn await_turn(
+        &self,
+        occurrence: &Occurrence,
         wait: &RecoveryWait,
-        is_last: bool,
-    ) -> bool {
-        self.rule = occurrence.rule;
+    ) -> Option<Duration> {
         let began = Instant::now();
         if !occurrence.after_start && !self.has_recovered(wait, self.recovery(wait)).await {
-            return false;
+            return None;
         }
         if wait.full.is_some() && !occurrence.after_start {
             // The fault will report a node that still does not write.
-            let _ = timeout(wait.limit, self.events.targets_write(&occurrence)).await;
+            let _ = timeout(wait.limit, self.events.targets_write(occurrence)).await;
         }
-        self.record(Note::RuleStarted, FaultLine::default().waited_ns(began.elapsed()));
-        self.rounds(occurrence).await;
+        Some(began.elapsed())
+    }
+
+    /// After the last turn of a gate, no further rule would notice a node that does not return.
+    pub(super) async fn end_turn(&self, wait: &RecoveryWait, is_last: bool) {
         if is_last && wait.full.as_ref().is_some_and(|full| full.follows_last_rule) {
-            // No further rule would notice a node that does not return.
             self.has_recovered(wait, self.service(wait)).await;
         }
-        self.record(Note::RuleEnded, FaultLine::default());
-        !(wait.is_strict && self.has_stalled)
+    }
+
+    /// Tells the scheduler that the faults of an occurrence are no longer planned.
+    pub(super) fn leave_out(&self, occurrence: &Occurrence) {
+        for planned in occurrence.faults() {
+            let _ = self.report.send(Report::Handled(planned.id.clone()));
+        }
     }
 
     /// Waits for a recovery, and records it if that does not come.
@@ -223,7 +235,7 @@ impl OccurrenceTask {
     }
 
     /// Runs the steps once for each round. A rule with `on` begins a round at each event.
-    async fn rounds(&mut self, occurrence: Occurrence) {
+    pub(super) async fn rounds(&mut self, occurrence: Occurrence) {
         let seed = occurrence.rounds.iter().flatten().map(seed).next().unwrap_or_default();
         let new = |trigger| EventStream::new(self.events.clone(), trigger, seed);
         let mut stream = occurrence.on.map(new);
@@ -319,7 +331,11 @@ impl OccurrenceTask {
         let outcome = match condition {
             Condition::Event(trigger) => {
                 let new = || EventStream::new(self.events.clone(), trigger.clone(), seed(step));
+                let began = Instant::now();
                 let arrival = self.arrival(watched.unwrap_or_else(new), step).await;
+                if let Trigger::Served(Served { without: Some(_), .. }) = trigger {
+                    self.failovers.push(began.elapsed());
+                }
                 self.has_stalled |=
                     arrival.is_err() && matches!(trigger, Trigger::Served(_) | Trigger::Ready(_));
                 arrival.map(|arrival| start.arrivals.push(arrival))
@@ -513,7 +529,7 @@ impl OccurrenceTask {
         }
     }
 
-    fn record(&self, note: Note, line: FaultLine) {
+    pub(super) fn record(&self, note: Note, line: FaultLine) {
         self.events.recorder.record(Line::note(note, line.rule(self.rule as u64)));
     }
 }

@@ -10,6 +10,7 @@ use faultline_spec::plan::{PlannedFault, Schedule};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
+use super::chain;
 use super::command::{Command, RecoveryWait, Remainder, Report};
 use super::events::Events;
 use super::occurrence::OccurrenceTask;
@@ -42,7 +43,8 @@ impl Scheduler {
         let mut timed = Vec::new();
         let mut previous_ends = BTreeMap::new();
         for (number, occurrence) in schedule.occurrences.into_iter().enumerate() {
-            let task = OccurrenceTask::new(number, events, steering, commands, &report);
+            let task =
+                OccurrenceTask::new(number, occurrence.rule, events, steering, commands, &report);
             if occurrence.after_recovery || occurrence.after_start {
                 chained.extend(occurrence.faults().cloned());
                 chain.push((task, occurrence));
@@ -66,16 +68,8 @@ impl Scheduler {
             }
         }
 
-        // The rules with `after` run one after the other, in a single task.
         if !chain.is_empty() {
-            tasks.spawn(async move {
-                let count = chain.len();
-                for (number, (task, occurrence)) in (1..).zip(chain) {
-                    if !task.run_after_recovery(occurrence, &recovery, number == count).await {
-                        break;
-                    }
-                }
-            });
+            tasks.spawn(chain::follow(chain, recovery));
         }
         Self { tasks, reports, chained, timed }
     }

@@ -162,7 +162,22 @@ fn guarantee_plan(workload: &Workload, guarantee: &Guarantee) -> GuaranteePlan {
         promise: guarantee.promise.clone(),
         rules: workload.rules_of(guarantee).map(|rule| rule.number as u64).collect(),
         obstacle: guarantee.not_played.clone().or_else(|| guarantee.weakness.clone()),
+        lacks_snapshots: workload.rules_of(guarantee).any(|rule| rule.when.is_storm())
+            && !forces_snapshots(workload),
     }
+}
+
+/// Whether a node that misses 100 writes is known to need a snapshot.
+fn forces_snapshots(workload: &Workload) -> bool {
+    let system = &workload.system;
+    let Some(file) = SystemFile::of(system) else {
+        return system.snapshot_entries.is_some_and(|entries| entries <= 100);
+    };
+    file.search.snapshots.as_ref().is_some_and(|snapshots| {
+        let mut wanted = snapshots.with.iter();
+        wanted
+            .all(|(key, value)| system.with.get(key).or_else(|| file.with.get(key)) == Some(value))
+    })
 }
 
 /// Returns the options of the checks of histories.
@@ -292,12 +307,14 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
     let expectation = |(place, rule): (usize, &FaultRule)| RuleExpectation {
         rule: rule.number,
         what: rule.describe(),
-        times: if rule.is_unlimited() {
+        // How often a rule of a storm fires depends on the system.
+        times: if rule.is_unlimited() || rule.when.is_storm() {
             None
         } else {
             Some(rule.occurrences(workload.duration) as u64)
         },
         at_least: workload.expect.faults.as_ref().map_or(1, |floors| floors.of(place)).into(),
+        in_storm: rule.when.is_storm(),
     };
     // A rule that only lets the clients rest has no effect to confirm.
     let has_faults = |(_, rule): &(usize, &FaultRule)| rule.faults().next().is_some();

@@ -14,10 +14,10 @@ use serde_json::Value;
 /// The path for messages about a workload that has no file yet.
 const NO_FILE: &str = "workload.yaml";
 /// Keys that come first, in this order. The others follow by name.
-const FIRST_KEYS: [&str; 25] = [
+const FIRST_KEYS: [&str; 26] = [
     "system", "clients", "workload", "duration", "faults", "budget", "checks", "expect", "kind",
-    "file", "nodes", "count", "rate", "node", "at", "every", "after", "on", "within", "name",
-    "times", "for", "until", "next", "all_of",
+    "file", "nodes", "count", "rate", "node", "at", "every", "after", "during", "on", "within",
+    "name", "times", "for", "until", "next", "all_of",
 ];
 /// Keys that only matter to the first run, or that the command line decides.
 const NOT_KEPT: [&str; 5] = ["name", "seed", "runs", "reproduces", "only"];
@@ -145,11 +145,14 @@ fn set_system(file: &mut Value, path: &Path) {
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Workload { system, clients, workload, duration, .. } = &self.workload;
+        write!(f, "{}", counted(self.fault_count(), "fault"))?;
+        // A gate ends with its last rule, long before its duration.
+        if self.workload.guarantees.is_empty() {
+            write!(f, " in {}", duration_words(*duration))?;
+        }
         write!(
             f,
-            "{} in {} with {}, {} and {} at {}/s",
-            counted(self.fault_count(), "fault"),
-            duration_words(*duration),
+            " with {}, {} and {} at {}/s",
             counted(system.node_names().len(), "node"),
             counted(clients.count, "client"),
             counted(workload.key_names().len(), "key"),

@@ -58,7 +58,7 @@ pub(super) fn with_less_detail(file: &Value, workload: &Workload) -> Vec<Value> 
 fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
     let times = workload.faults.iter().map(|rule| match rule.when {
         When::At(at) => Some((at, at + rule.length())),
-        When::Every(_) | When::On(..) | When::AfterRecovery | When::AfterStart => None,
+        _ => None,
     });
     let Some(times) = times.collect::<Option<Vec<_>>>().filter(|times| !times.is_empty()) else {
         return Vec::new();

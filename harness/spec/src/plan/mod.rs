@@ -17,6 +17,7 @@ mod partition;
 mod replay;
 mod resolve;
 mod schedule;
+mod storm;
 mod swarm;
 mod upgrade;
 
@@ -30,6 +31,7 @@ pub use partition::partition;
 pub use replay::{FaultBegan, ScheduleLine};
 pub use resolve::{CLIENTS, ClusterView, links_between, links_of_responses, packet_links, targets};
 pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule, Step};
+pub use storm::InStorm;
 pub use swarm::{LeftOut, derive_schedule};
 
 pub use crate::kind::{

@@ -24,7 +24,8 @@ pub struct Omission {
 /// Compares the rules of a run with the faults that it has injected.
 pub fn omissions(workload: &Workload, seed: u64, injected: &[&PlannedFault]) -> Vec<Omission> {
     let mut omissions = Vec::new();
-    for selected in selected_rules(workload, seed) {
+    // A storm is meant to be a random sample of its faults.
+    for selected in selected_rules(workload, seed).into_iter().filter(|it| !it.when.is_storm()) {
         // A replay has read its faults from JSON, so only their JSON is certainly the same.
         let own = injected.iter().filter(|planned| planned.rule.rule == selected.number);
         let own = Vec::from_iter(own.map(|planned| json!(planned.fault)));

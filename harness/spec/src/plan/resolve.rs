@@ -83,7 +83,9 @@ pub const CLIENTS: &str = "clients";
 pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, TargetError> {
     let mut random = stream(view.seed, "target");
     let running = view.running;
-    let voters = view.voters(view.nodes).len();
+    let all_voters = view.voters(view.nodes);
+    let voters = all_voters.len();
+    let minority = voters.saturating_sub(1) / 2;
     let running_voters = view.voters(running);
     let any_of = |nodes: &[String], random: &mut Random| {
         random.pick(nodes).map(|node| vec![node.clone()]).ok_or(TargetError::NoNode)
@@ -102,10 +104,11 @@ pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, T
             .ok_or(TargetError::NoCandidate),
         Target::Any => any_of(running, &mut random),
         Target::Minority => {
-            let most = voters.saturating_sub(1) / 2;
-            let some = some_of(&running_voters, most, &mut random);
+            let some = some_of(&running_voters, minority, &mut random);
             if some.is_empty() { Err(TargetError::NoNode) } else { Ok(some) }
         }
+        Target::FirstMinority => Ok(all_voters[..minority].to_vec()),
+        Target::LastMinority => Ok(all_voters[voters - minority..].to_vec()),
         Target::Majority => {
             let least = voters / 2 + 1;
             let some = some_of(&running_voters, least, &mut random);
@@ -280,6 +283,18 @@ mod tests {
             assert!(few.iter().all(|node| moment.running.contains(node)), "{few:?}");
         }
         assert!(chosen.len() >= 3 + 4 + 10, "all of them come: {chosen:?}");
+    }
+
+    #[test]
+    fn each_node_is_needed_without_the_first_minority_or_without_the_last() {
+        for count in 3..=9 {
+            let all = nodes(count);
+            let view = moment(&all, None, 1);
+            let first = targets(&Target::FirstMinority, &view).unwrap();
+            let last = targets(&Target::LastMinority, &view).unwrap();
+            assert_eq!([count - first.len(), count - last.len()], [count / 2 + 1; 2]);
+            assert!(first.iter().all(|node| !last.contains(node)), "{first:?} {last:?}");
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use std::time::Duration;
 use faultline_base::random::{Random, stream};
 use serde::{Deserialize, Serialize};
 
+use super::storm::InStorm;
 use crate::workload::{
     Choice, Fault, FaultRule, Lasts, PowerLoss, RuleStep, RunProgress, Target, Trigger, Weighted,
     When, Workload,
@@ -24,7 +25,7 @@ pub struct Schedule {
 /// One or more rounds of steps that a rule plans from one moment on.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Occurrence {
-    /// When it begins, relative to the start of the drive phase.
+    /// When it begins, relative to the start of the drive phase, or of its storm.
     pub at: Duration,
     /// The event that triggers each round. Without one, there is a single round.
     pub on: Option<Trigger>,
@@ -32,6 +33,8 @@ pub struct Occurrence {
     pub after_recovery: bool,
     /// Whether it comes before those, and waits for nothing.
     pub after_start: bool,
+    /// The storm of which it is a part.
+    pub storm: Option<InStorm>,
     /// The number of its rule, counted from 1.
     pub rule: usize,
     /// Whether that rule is periodic. The occurrences of such a rule never overlap.
@@ -100,12 +103,17 @@ impl Schedule {
         let mut occurrences = Vec::new();
         for (place, rule) in workload.faults.iter().enumerate() {
             let mut random = stream(seed, &format!("faults {place}"));
-            occurrences.extend(occurrences_of(rule, workload.duration, &mut random));
+            let storm = InStorm::of(workload, place);
+            for occurrence in occurrences_of(rule, workload.duration, &mut random) {
+                occurrences.push(Occurrence { storm: storm.clone(), ..occurrence });
+            }
         }
 
         // Occurrences with a time come first, then those with `after`, then the triggered ones.
         // Faults are numbered in this order.
-        occurrences.sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
+        occurrences.sort_by_key(|it| {
+            (it.on.is_some(), it.after_recovery, it.after_start, it.turn(), it.at)
+        });
         let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
         let faults = rounds.flatten().flat_map(|step| &mut step.faults);
         for (number, fault) in faults.enumerate() {
@@ -137,6 +145,12 @@ impl Schedule {
 }
 
 impl Occurrence {
+    /// Returns the place of a rule with `after` among the others. Those of a storm share theirs.
+    pub fn turn(&self) -> Option<usize> {
+        let first_rule = self.storm.as_ref().map_or(self.rule, |storm| storm.first_rule);
+        (self.after_recovery || self.after_start).then_some(first_rule)
+    }
+
     /// Returns the faults of all rounds.
     pub fn faults(&self) -> impl Iterator<Item = &PlannedFault> {
         self.rounds.iter().flatten().flat_map(|step| &step.faults)
@@ -149,7 +163,10 @@ impl FaultRule {
         match &self.when {
             When::At(_) | When::AfterRecovery | When::AfterStart => 1,
             When::On(_, times) => *times as usize,
-            When::Every(period) => (duration.as_nanos() / period.as_nanos()) as usize,
+            When::Every(period) | When::Storm(period) => {
+                let window = self.window(duration);
+                ((window.end - window.start).as_nanos() / period.as_nanos()) as usize
+            }
         }
     }
 }
@@ -174,14 +191,17 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             let rounds = (1..=count).map(|number| round(rule, number, random)).collect();
             vec![Occurrence { on: Some(trigger.clone()), rounds, ..of_rule() }]
         }
-        When::Every(period) => {
+        When::Every(period) | When::Storm(period) => {
             // All times are chosen before any round. Another order would change every schedule.
             let room = period.saturating_sub(rule.length()).as_nanos().max(1) as u64;
-            let mut begin = |slot| *period * slot as u32 + Duration::from_nanos(random.below(room));
+            let start = rule.window(duration).start;
+            let mut begin =
+                |slot| start + *period * slot as u32 + Duration::from_nanos(random.below(room));
             let begins: Vec<_> = (0..count).map(&mut begin).collect();
             let occurrence = |(slot, at): (usize, Duration)| Occurrence {
                 at,
                 is_periodic: true,
+                after_recovery: rule.when.is_storm(),
                 rounds: vec![round(rule, slot + 1, random)],
                 ..of_rule()
             };
@@ -255,6 +275,18 @@ mod tests {
                 assert!(pair[0].at + lasts <= pair[1].at, "seed {seed}: {pair:?}");
             }
             assert!(occurrences.iter().all(|each| each.at + lasts <= workload.duration));
+        }
+    }
+
+    #[test]
+    fn periodic_rule_keeps_to_its_part_of_the_run() {
+        let workload =
+            with_faults("\n  - { every: 3s, during: 10s..20s, for: 2s, kill: { node: any } }");
+        for seed in 0..200 {
+            let occurrences = Schedule::new(&workload, seed).occurrences;
+            let times = Vec::from_iter(occurrences.iter().map(|it| it.at.as_secs_f64()));
+            assert_eq!(times.len(), 3);
+            assert!(times.iter().all(|at| (10.0..=18.0).contains(at)), "{times:?}");
         }
     }
 

@@ -150,9 +150,11 @@ fn vary(rule: &FaultRule, random: &mut Random) -> (FaultRule, Vec<&'static str>)
 /// Adjusts a scaled rule so that it still fits into its period and into the run.
 fn fitted(mut rule: FaultRule, duration: Duration) -> FaultRule {
     let length = rule.length();
+    let window = rule.window(duration);
     match &mut rule.when {
-        When::Every(period) => {
-            *period = (*period).max(length + Duration::from_millis(1)).min(duration);
+        When::Every(period) | When::Storm(period) => {
+            *period =
+                (*period).max(length + Duration::from_millis(1)).min(window.end - window.start);
         }
         When::At(at) => *at = (*at).min(duration.saturating_sub(length)),
         When::On(..) | When::AfterRecovery | When::AfterStart => {}

@@ -19,6 +19,7 @@ use crate::yaml::{self, Branch, Problem, Segment, Syntax, Tree, suggest};
 
 const GUARANTEES: &str = "guarantees";
 const FAULTS: &str = "faults";
+const NEEDS: &str = "needs";
 const ONLY: &str = "only";
 const DURATION: &str = "duration";
 const WAITS: &str = "recovers_between_rules";
@@ -80,6 +81,8 @@ impl GateSyntax<'_> {
             }
         }
 
+        let mut rules = without_unneeded(rules, &guarantees);
+
         let only = file.value()[ONLY].as_sequence();
         for guarantee in guarantees.iter().map(Branch::value) {
             let name = &guarantee["name"];
@@ -124,6 +127,25 @@ impl GateSyntax<'_> {
     }
 }
 
+/// Leaves out each rule that `needs` a built-in guarantee that the gate lacks, or one that it
+/// cannot play. Any other name stays in its rule, so that validation reports it.
+fn without_unneeded(rules: Vec<Branch>, guarantees: &[Branch]) -> Vec<Branch> {
+    let mut kept = Vec::new();
+    for mut rule in rules {
+        let needs = &rule.value()[NEEDS];
+        match guarantees.iter().map(Branch::value).find(|it| it["name"] == *needs) {
+            Some(needed) if !needed["not_played"].is_null() => continue,
+            Some(_) => rule.tree().remove(NEEDS),
+            None if needs.as_str().is_some_and(|it| Guarantee::built_in_text(it).is_some()) => {
+                continue;
+            }
+            None => {}
+        }
+        kept.push(rule);
+    }
+    kept
+}
+
 fn read_built_in(name: &str) -> Result<(String, String), String> {
     let names = Guarantee::built_in_names();
     match Guarantee::built_in_text(name).filter(|_| names.contains(&name)) {
@@ -152,7 +174,7 @@ fn add_defaults(file: &mut Tree<'_>) {
     set_default_in(file, "clients", "count", CLIENTS.into());
     set_default_in(file, "clients", "rate", RATE.into());
     set_default_in(file, "expect", WAITS, true.into());
-    // A rule with `every` would go on until the limit.
+    // A rule with only `every` would go on until the limit.
     let mut rules = file.value()[FAULTS].as_sequence().into_iter().flatten();
     if rules.all(|rule| !rule["after"].is_null()) {
         file.set_default(DURATION, LIMIT.into());

@@ -13,6 +13,7 @@ use super::rule::{FaultRule, RawRule};
 use super::shape::Workload;
 use super::syntax::WorkloadSyntax;
 use super::trigger::Trigger;
+use super::units;
 use crate::shipped;
 use crate::yaml::{self, Diagnostics};
 
@@ -40,6 +41,12 @@ pub struct Guarantee {
     /// The fewest voting nodes with which a system can keep the promise.
     #[serde(default)]
     pub min_nodes: usize,
+    /// How long its storm lasts; by default as its rules say.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub duration: Option<Duration>,
+    /// The failover time that its storm is written for. A slower system gets slower faults.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub failover: Option<Duration>,
     /// The rules that test it, each with `after: recovery`.
     #[serde(default)]
     #[schemars(with = "Vec<RawRule>")]
@@ -81,6 +88,29 @@ impl Workload {
     pub fn rules_of<'a>(&'a self, guarantee: &'a Guarantee) -> impl Iterator<Item = &'a FaultRule> {
         let is_own = |rule: &&FaultRule| rule.guarantee.as_ref() == Some(&guarantee.name);
         self.faults.iter().filter(is_own)
+    }
+
+    /// Returns the guarantee that a rule tests.
+    pub fn guarantee_of(&self, rule: &FaultRule) -> Option<&Guarantee> {
+        self.guarantees.iter().find(|it| rule.guarantee.as_ref() == Some(&it.name))
+    }
+
+    /// Stretches the parts of each storm, so that it has the `duration` of its guarantee.
+    pub fn stretch_storms(&mut self) {
+        for guarantee in self.guarantees.clone() {
+            let written = self.rules_of(&guarantee).filter_map(|it| Some(it.during.as_ref()?.end));
+            let (Some(wanted), Some(written)) = (guarantee.duration, written.max()) else {
+                continue;
+            };
+            let factor = wanted.div_duration_f64(written);
+            for rule in &mut self.faults {
+                if let Some(during) = &mut rule.during
+                    && rule.guarantee.as_ref() == Some(&guarantee.name)
+                {
+                    *during = during.start.mul_f64(factor)..during.end.mul_f64(factor);
+                }
+            }
+        }
     }
 
     /// Gives the limits of the gate to the steps of guarantees that wait for the system, unless

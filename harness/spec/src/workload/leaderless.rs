@@ -60,6 +60,7 @@ impl Workload {
 fn aim_at_any_node(rule: &mut FaultRule) -> bool {
     let before = rule.clone();
     for step in &mut rule.steps {
+        step.until.take_if(|event| matches!(event, Trigger::Leader(_)));
         for target in step.names.values_mut() {
             if matches!(target, Target::Leader | Target::Follower) {
                 *target = Target::Any;

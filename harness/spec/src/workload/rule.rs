@@ -3,6 +3,7 @@
 //! A rule is a single step or a *sequence* of steps. It runs at a fixed time, periodically, on an
 //! event, or when the cluster has recovered from the rule before it.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use schemars::{JsonSchema, json_schema};
@@ -11,7 +12,7 @@ use serde::Deserialize;
 use super::fault::{Fault, RawFault};
 use super::step::{Lasts, RawStep, RuleStep, Weighted};
 use super::trigger::Trigger;
-use super::units::{self, Time};
+use super::units::{self, Time, Window};
 use crate::yaml::schema;
 
 /// A rule of `faults`: which faults happen, and when.
@@ -28,6 +29,10 @@ pub struct FaultRule {
     pub in_sequence: bool,
     /// The name of the guarantee that it tests, if any.
     pub guarantee: Option<String>,
+    /// `during`: the part of the run, or of its storm, to which a periodic rule is limited.
+    pub during: Option<Range<Duration>>,
+    /// `needs`: the guarantee without which a gate leaves the rule out.
+    pub needs: Option<String>,
 }
 
 /// When a rule runs. Times count from the start of clients and faults.
@@ -44,12 +49,20 @@ pub enum When {
     AfterRecovery,
     /// `after: start`: once, before the first operation of a client.
     AfterStart,
+    /// `after: recovery` with `every`: such rules that follow each other are a *storm*. They begin
+    /// together once the cluster has recovered, and their times count from then.
+    Storm(Duration),
 }
 
 impl When {
-    /// Whether it is one of the rules with `after`, which fire one by one.
+    /// Whether it is one of the rules with `after`, which take turns.
     pub fn is_chained(&self) -> bool {
-        matches!(self, Self::AfterRecovery | Self::AfterStart)
+        matches!(self, Self::AfterRecovery | Self::AfterStart | Self::Storm(_))
+    }
+
+    /// Whether it is part of a storm.
+    pub fn is_storm(&self) -> bool {
+        matches!(self, Self::Storm(_))
     }
 }
 
@@ -68,6 +81,8 @@ pub(crate) struct RawRule {
     after: Option<After>,
     /// How often the event triggers the rule: a number or `always`. Default 1.
     times: Option<Times>,
+    /// Limits a rule with `every` to a part of the run or of its storm, as in `10s..40s`.
+    during: Option<Window>,
     /// How long the faults last: a duration, or `ever` for the rest of the run.
     r#for: Option<Lasts>,
     /// An event that ends the faults earlier.
@@ -83,6 +98,8 @@ pub(crate) struct RawRule {
     sequence: Option<Vec<RuleStep>>,
     /// The name of the guarantee that the rule tests. The workload that a run stores has this key.
     guarantee: Option<String>,
+    /// Leaves the rule out unless the gate has this guarantee too.
+    needs: Option<String>,
 }
 
 impl TryFrom<RawRule> for FaultRule {
@@ -91,6 +108,7 @@ impl TryFrom<RawRule> for FaultRule {
     fn try_from(written: RawRule) -> Result<Self, Self::Error> {
         let RawRule {
             every,
+            during,
             at,
             on,
             after,
@@ -101,6 +119,7 @@ impl TryFrom<RawRule> for FaultRule {
             all_of,
             sequence,
             guarantee,
+            needs,
         } = written;
         let times_max = times.map_or(1, |Times(times)| times);
         let when = match (every, at, on, after) {
@@ -109,8 +128,15 @@ impl TryFrom<RawRule> for FaultRule {
             (None, None, Some(trigger), None) => When::On(trigger, times_max),
             (None, None, None, Some(After::Recovery)) => When::AfterRecovery,
             (None, None, None, Some(After::Start)) => When::AfterStart,
+            (Some(Time(period)), None, None, Some(After::Recovery)) => When::Storm(period),
             _ => return Err("a fault rule has exactly one of `every`, `at`, `on` and `after`"),
         };
+        if during.is_some() && every.is_none() {
+            return Err("`during` requires `every`");
+        }
+        if during.is_none() && when.is_storm() {
+            return Err("a rule with `after` and `every` needs `during`, as in `during: 0s..1m`");
+        }
         if times.is_some() && !matches!(when, When::On(..)) {
             return Err("`times` requires `on`");
         }
@@ -126,8 +152,9 @@ impl TryFrom<RawRule> for FaultRule {
             (Some(_), false) => return Err("`for` and `until` belong to the steps of a sequence"),
             _ => return Err("a rule has a fault, or one of `one_of`, `all_of` and `sequence`"),
         };
+        let during = during.map(|Window(during)| during);
         // The parser of the list of rules fills in the number.
-        Ok(Self { number: 0, when, steps, in_sequence, guarantee })
+        Ok(Self { number: 0, when, steps, in_sequence, guarantee, during, needs })
     }
 }
 
@@ -174,6 +201,16 @@ impl FaultRule {
         end
     }
 
+    /// Returns the time in which a periodic rule fires, in a run of this duration.
+    pub fn window(&self, duration: Duration) -> Range<Duration> {
+        match &self.during {
+            Some(during) if self.when.is_storm() => during.clone(),
+            // The command line may shorten the run.
+            Some(during) => during.start.min(duration)..during.end.min(duration),
+            None => Duration::ZERO..duration,
+        }
+    }
+
     /// Whether the rule fires as often as its event comes (`times: always`).
     pub fn is_unlimited(&self) -> bool {
         matches!(self.when, When::On(_, TIMES_MAX))
@@ -200,6 +237,7 @@ impl FaultRule {
     pub fn describe(&self) -> String {
         let when = match &self.when {
             When::Every(period) => format!("every {}", units::duration_words(*period)),
+            When::Storm(period) => format!("in a storm, every {}", units::duration_words(*period)),
             When::At(at) => format!("at {}", units::duration_words(*at)),
             When::On(trigger, _) => format!("on {}", trigger.describe()),
             When::AfterRecovery => "after recovery".into(),
@@ -222,7 +260,7 @@ impl FaultRule {
     pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
         let when = match &self.when {
             When::On(trigger, _) => Some(trigger),
-            When::Every(_) | When::At(_) | When::AfterRecovery | When::AfterStart => None,
+            _ => None,
         };
         let steps = self.steps.iter().flat_map(|step| step.on.iter().chain(&step.until));
         when.into_iter().chain(steps)
@@ -263,6 +301,10 @@ mod tests {
             ("at: 1s\nevery: 2s\nfor: 1s\nall_of: []", "one of `every`, `at`, `on` and `after`"),
             ("at: 1s\ntimes: 2\nfor: 1s\nall_of: []", "`times` requires `on`"),
             ("on: { operations: 5 }\ntimes: often\nfor: 1s\nall_of: []", "nor `always`"),
+            ("at: 1s\nduring: 1s..2s\nfor: 1s\nall_of: []", "`during` requires `every`"),
+            ("every: 1s\nduring: 2s..1s\nfor: 1s\nall_of: []", "must end after it begins"),
+            ("every: 1s\nduring: 2s\nfor: 1s\nall_of: []", "write `0s..2s`"),
+            ("after: recovery\nevery: 2s\nfor: 1s\nall_of: []", "needs `during`"),
             ("at: 1s\nall_of: []", "missing key `for`"),
             ("at: 1s\nfor: 1s", "a fault, or one of `one_of`, `all_of` and `sequence`"),
             ("at: 1s\nfor: 1s\nsequence: []", "belong to the steps"),

@@ -42,6 +42,10 @@ pub enum Target {
     Any,
     /// A random set of running voters, as large as a minority of the voters can be.
     Minority,
+    /// The first voters, as many as a minority can be.
+    FirstMinority,
+    /// The last voters, as many as a minority can be.
+    LastMinority,
     /// A random set of running voters, as small as a majority of the voters can be.
     Majority,
     /// All running nodes; at one end of links, all nodes.
@@ -87,7 +91,7 @@ schema!(Target, |_| json_schema!({
         {
             "enum": [
                 "leader", "follower", "followers", "candidate", "any", "minority", "majority",
-                "all", "clients"
+                "first minority", "last minority", "all", "clients"
             ]
         },
         { "type": "string", "pattern": "^[$]?[A-Za-z0-9][A-Za-z0-9._-]*$" },
@@ -127,6 +131,8 @@ impl Target {
             Self::Node(_) | Self::Variable(_) | Self::LeaderOf(_) => true,
             Self::Followers
             | Self::Minority
+            | Self::FirstMinority
+            | Self::LastMinority
             | Self::Majority
             | Self::All
             | Self::Nodes(_)
@@ -166,7 +172,8 @@ impl Target {
 
         let lacks_follower = *self == Self::Follower && voters < 2;
         require(!lacks_follower, "a cluster of one has no follower");
-        let lacks_minority = *self == Self::Minority && voters < 3;
+        let is_minority = matches!(self, Self::Minority | Self::FirstMinority | Self::LastMinority);
+        let lacks_minority = is_minority && voters < 3;
         require(!lacks_minority, &format!("a cluster of fewer than 3 {counted} has no minority"));
 
         let named = self.named();
@@ -208,6 +215,8 @@ impl Target {
             "candidate" => Ok(Self::Candidate),
             "any" => Ok(Self::Any),
             "minority" => Ok(Self::Minority),
+            "first minority" => Ok(Self::FirstMinority),
+            "last minority" => Ok(Self::LastMinority),
             "majority" => Ok(Self::Majority),
             "all" => Ok(Self::All),
             "clients" => Ok(Self::Clients),
@@ -262,6 +271,8 @@ impl fmt::Display for Target {
             Self::Candidate => "candidate",
             Self::Any => "any",
             Self::Minority => "minority",
+            Self::FirstMinority => "first minority",
+            Self::LastMinority => "last minority",
             Self::Majority => "majority",
             Self::All => "all",
             Self::Clients => "clients",

@@ -252,6 +252,29 @@ pub fn text<'de, D: Deserializer<'de>, T>(
 #[serde(transparent)]
 pub struct Time(#[serde(with = "DurationText")] pub Duration);
 
+/// A part of a run: `10s..40s`.
+#[derive(Clone, Debug)]
+pub struct Window(pub std::ops::Range<Duration>);
+
+impl<'de> Deserialize<'de> for Window {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        text(deserializer, parse_window)
+    }
+}
+
+schema!(Window, |_| json_schema!({ "type": "string", "pattern": "^[0-9].*[.][.].+$" }));
+
+fn parse_window(text: &str) -> Result<Window, String> {
+    let Some((start, end)) = text.split_once("..") else {
+        return Err(format!("`{text}` is no range of times; write `0s..{text}`"));
+    };
+    let window = parse_duration(start.trim())?..parse_duration(end.trim())?;
+    if window.is_empty() {
+        return Err(format!("`{text}` must end after it begins"));
+    }
+    Ok(Window(window))
+}
+
 /// A percentage as the value of a mapping.
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(transparent)]

@@ -51,8 +51,8 @@ pub(super) struct NewArguments {
     /// to the new workload [default: raft, or system.yaml with a command]
     #[arg(long, value_name = "NAME")]
     system: Option<String>,
-    /// The number of nodes [default: 5, unless the system file decides it; with a command, 3 if it
-    /// lists peers, and otherwise 1]
+    /// The number of nodes [default: 3, unless the system file decides it; 1 for a command that
+    /// lists no peers]
     #[arg(long, value_name = "N")]
     nodes: Option<u32>,
     /// The kind of object (`faultline list objects`), or a file that defines a custom one

@@ -18,7 +18,8 @@ use super::{NewArguments, write};
 
 /// The faults of a workload with fixed times. All of them fit into a short run.
 const TIMED_FAULTS: [&str; 3] = ["partition", "kill", "pause"];
-const DEFAULT_NODES: u32 = 5;
+/// With more, faults leave a spare node more often, and the gate finds fewer bugs.
+const DEFAULT_NODES: u32 = 3;
 
 /// What the user has chosen so far.
 pub(super) struct Choices<'a> {

@@ -16,6 +16,7 @@ const UNKNOWN_LEADER: &str = "its faults may have missed the leader, because the
 pub(super) fn complete(workload: &mut Workload, map: &Node) {
     complete_sizes(workload, map);
     workload.limit_waits();
+    workload.stretch_storms();
     match SystemFile::of(&workload.system) {
         Some(file) if file.has_no_leaders() => {
             workload.adapt_to_no_leader();

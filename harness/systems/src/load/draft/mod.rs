@@ -12,6 +12,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use faultline_spec::workload::{Guarantee, ObjectKind, SystemKind, duration_words, is_file};
+use faultline_spec::yaml::in_line;
+use serde_json::json;
 
 pub use self::passwords::{Password, take_passwords};
 pub use self::paths::split_flag;
@@ -23,6 +25,7 @@ use crate::system_file::file::SystemFile;
 /// How long a workload lasts if no rule waits for a recovery, unless the user chooses.
 const DEFAULT_DURATION: Duration = Duration::from_secs(30);
 
+const FOR_SNAPSHOTS: &str = "so that a short run takes and sends snapshots";
 const DEFAULT_RATE: &str = "200/s";
 
 /// What a new workload says.
@@ -141,10 +144,14 @@ impl Draft {
             text += &format!("  next: {}\n", server::scalar(next));
         }
         if self.system == "raft" {
-            text += "  snapshot_entries: 100   # so that a short run takes and sends snapshots\n";
+            text += &format!("  snapshot_entries: 20   # {FOR_SNAPSHOTS}\n");
         } else if self.has_fault("power_loss") {
             text +=
                 "  sync_after_start: true   # a power loss spares the files of the first start\n";
+        }
+        let snapshots = self.file.as_ref().and_then(|file| file.search.snapshots.as_ref());
+        if let Some(snapshots) = snapshots.filter(|it| !it.with.is_empty()) {
+            text += &format!("  with: {}   # {FOR_SNAPSHOTS}\n", in_line(&json!(snapshots.with)));
         }
         text
     }

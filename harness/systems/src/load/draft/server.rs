@@ -255,6 +255,8 @@ ready: { tcp: { port: @PORT@ } }
 
 const REJOINED: &str = r#"# When a node has caught up after a fault. The gate waits for that before its next one:
 #rejoined: { http: { url: "http://{{ node.address }}:@PORT@/health" }, when: status == 200 }
+# A hash of a node's data, which shows replicas that differ where no client reads:
+#digest: { http: { url: "http://{{ node.address }}:@PORT@/hash" }, value: text }
 # Steps that form the cluster once its nodes are ready, such as a command in the first node:
 #setup: [{ exec: [my-admin, init, --host, "{{ node.address }}"] }]
 "#;

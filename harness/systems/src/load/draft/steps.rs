@@ -30,6 +30,15 @@ pub enum Topology {
 impl Topology {
     /// Lists the guarantees that such a system usually gives, the mildest first.
     pub fn guarantees(self) -> Vec<&'static str> {
+        let mut all = self.orderly_guarantees();
+        if self != Self::Single {
+            all.extend(["survives-disk-errors", "survives-storm"]);
+        }
+        all
+    }
+
+    /// Lists those whose rules also suit a workload that is no gate.
+    fn orderly_guarantees(self) -> Vec<&'static str> {
         let hung_disk: &[_] = &["survives-hung-disk"];
         match self {
             Self::Single => [OF_SINGLE_SERVER, OF_STORAGE].concat(),
@@ -53,9 +62,9 @@ pub struct GateStep {
 }
 
 impl GateStep {
-    /// Returns the rules of all guarantees for a kind of cluster.
+    /// Returns the rules of the orderly guarantees for a kind of cluster.
     pub fn all(topology: Topology) -> Vec<Self> {
-        topology.guarantees().into_iter().flat_map(Self::of_guarantee).collect()
+        topology.orderly_guarantees().into_iter().flat_map(Self::of_guarantee).collect()
     }
 
     /// Returns the rules of a built-in guarantee.

@@ -57,7 +57,8 @@ fn gate_is_short_and_has_the_rules_of_its_guarantees() {
     for (system, nodes) in [("raft", 4), ("etcd", 3), ("postgres", 1), ("redis", 3)] {
         let gate = gate(system, nodes);
         assert!(gate.text().lines().count() < 30, "{}", gate.text());
-        assert_eq!(parse(&gate).faults.len(), GateStep::all(gate.topology()).len());
+        let steps = gate.guarantees.iter().copied().flat_map(GateStep::of_guarantee);
+        assert_eq!(parse(&gate).faults.len(), steps.count());
     }
 }
 

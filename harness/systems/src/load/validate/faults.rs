@@ -64,12 +64,20 @@ impl Validation<'_> {
         let length = rule.length();
         let length_key = if rule.in_sequence { key("sequence") } else { key("for") };
         match &rule.when {
-            When::Every(period) => {
+            When::Every(period) | When::Storm(period) => {
                 let period_words = duration_words(*period);
                 let short = format!("a fault must be shorter than its period of {period_words}");
                 self.require(length < *period, &length_key, short);
-                let never = "the period is longer than the run: the fault would never happen";
-                self.require(*period <= duration, &key("every"), never);
+                let window = rule.window(duration);
+                let whole = match rule.during {
+                    Some(_) => {
+                        format!("the rule's time of {}", duration_words(window.end - window.start))
+                    }
+                    None => "the run".into(),
+                };
+                let never =
+                    format!("the period is longer than {whole}: the fault would never happen");
+                self.require(window.start + *period <= window.end, &key("every"), never);
             }
             When::At(at) => {
                 let late = "the fault must end within the run";
@@ -85,9 +93,9 @@ impl Validation<'_> {
             When::AfterRecovery | When::AfterStart => {
                 let late = "the fault must be able to end within the run";
                 self.require(length <= duration, &length_key, late);
-                self.require(self.has_writes(), &key("after"), NO_WRITES);
             }
         }
+        self.require(!rule.when.is_chained() || self.has_writes(), &key("after"), NO_WRITES);
 
         let has_action = rule.faults().next().is_some() || rule.has_rest();
         self.require(has_action || !rule.in_sequence, &key("sequence"), "a fault is needed");

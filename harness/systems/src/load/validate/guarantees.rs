@@ -24,7 +24,7 @@ impl Validation<'_> {
             self.is_listed(&path!["only"], name, &names);
         }
         for (place, rule) in workload.faults.iter().enumerate() {
-            if let Some(name) = &rule.guarantee {
+            for name in rule.guarantee.iter().chain(&rule.needs) {
                 self.is_listed(&path!["faults", place], name, &names);
             }
         }
@@ -43,6 +43,10 @@ impl Validation<'_> {
         self.require(is_tested, path, format!("`{name}` needs rules, under `faults`"));
         let message = format!("each rule of `{name}` needs `after: recovery`");
         self.require(rules.iter().all(|rule| rule.when.is_chained()), path, message);
+        let is_for_storm = guarantee.duration.is_some() || guarantee.failover.is_some();
+        let has_storm = rules.iter().any(|rule| rule.when.is_storm());
+        let message = format!("`duration` and `failover` are for storms, and `{name}` has none");
+        self.require(!is_for_storm || has_storm || rules.is_empty(), path, message);
         let has_nodes = workload.system.layout().voters().len() >= *min_nodes;
         let message = format!("`{name}` needs at least {min_nodes} nodes that vote");
         self.require(has_nodes || rules.is_empty(), path, message);

@@ -117,6 +117,7 @@ impl<'a> Doctor<'a> {
         self.try_digest().await?;
         self.try_status().await?;
         self.try_key_leader();
+        self.suggest_probes();
         Ok(())
     }
 

@@ -164,6 +164,27 @@ impl Doctor<'_> {
         Ok(())
     }
 
+    /// Says what a gate would see with the keys that the file of a cluster lacks.
+    pub(super) fn suggest_probes(&self) {
+        let file = &self.system.file;
+        if self.system.nodes.layout().voters().len() < 3 {
+            return;
+        }
+        if file.reports_leader() && !file.reports_terms() {
+            self.note(
+                "with `term` in `leader`, a gate would notice two leaders in one term".into(),
+            );
+        }
+        if file.digest.is_none() {
+            self.note("with a `digest`, a gate would notice replicas whose data differ".into());
+        }
+        if file.search.snapshots.is_none() && !file.is_existing_cluster() {
+            self.note(
+                "snapshots go untested unless `search.snapshots` says how to force them".into(),
+            );
+        }
+    }
+
     pub(super) fn try_key_leader(&self) {
         if self.system.file.key_leader.is_none() {
             return;

@@ -1,0 +1,62 @@
+//! The storm of a gate: it finds what orderly faults miss, and passes the correct node.
+
+use test_support::{Place, check};
+
+const SIMULATE: [&str; 5] = ["simulate", "gate.yaml", "--seed", "1", "--short"];
+const SHORT: &str = "{ name: survives-storm, duration: 24s }";
+
+fn gate(guarantees: &str) -> Place {
+    let place = Place::new();
+    let gate = format!(
+        "system: {{ kind: raft, nodes: 3, snapshot_entries: 20 }}
+clients: {{ rate: 100/s, routing: pinned, follower_reads: true }}
+workload: {{ kind: register, keys: 50 }}
+guarantees: [{guarantees}]
+expect: {{ progress: 40s, recovers_within: 60s }}"
+    );
+    place.file("gate.yaml", &gate);
+    place
+}
+
+/// Returns when the faults of a kind began, in seconds.
+fn times(place: &Place, kind: &str) -> Vec<f64> {
+    let verdict = place.json("verdict.json");
+    let faults = verdict["faults"].as_array().unwrap().iter().filter(|it| it["kind"] == kind);
+    faults.filter_map(|fault| Some(fault["began"].as_f64()? / 1e9)).collect()
+}
+
+#[test]
+fn storm_has_the_length_and_the_faults_that_its_gate_asks_for() {
+    let place = gate(SHORT);
+    check(&place, &SIMULATE, 0, &["no disk fault, no power loss"]);
+    let last = |kind| times(&place, kind).into_iter().fold(0.0, f64::max);
+    assert!((24.0..32.0).contains(&last("partition")), "{}", last("partition"));
+    assert!(last("kill") + 1.0 < last("partition"), "its end restarts nothing");
+
+    let place = gate(&format!("survives-power-loss, {SHORT}"));
+    let alone = ["--only=survives-storm", "--set=system.snapshot_entries=5000"];
+    check(&place, &[&SIMULATE[..], &alone].concat(), 0, &["no forced snapshot"]);
+    assert!(times(&place, "power_loss").len() >= 2);
+    check(&place, &["simulate", "runs/latest/workload.yaml"], 0, &[]);
+}
+
+#[test]
+fn storm_is_slower_for_a_system_with_a_slower_failover() {
+    let place = gate("{ name: survives-storm, duration: 1m, failover: 100ms }");
+    check(&place, &SIMULATE, 0, &["its storm was 3 times slower"]);
+    assert!(times(&place, "partition").len() < 20);
+}
+
+#[test]
+fn failure_in_a_storm_shows_the_last_faults() {
+    let place = gate("survives-storm");
+    let planted = [&SIMULATE[..], &["--plant=stale-log-wins", "--set=checks=[linearizable]"]];
+    check(&place, &planted.concat(), 1, &["The last faults before the violation"]);
+}
+
+#[test]
+fn rule_that_needs_an_unknown_guarantee_is_refused() {
+    let rule = "{ after: recovery, needs: survives-powerloss, for: 1s, kill: any }";
+    let place = gate(&format!("{{ name: own, promise: It works., faults: [{rule}] }}"));
+    check(&place, &["validate", "gate.yaml"], 2, &["no guarantee `survives-powerloss`"]);
+}

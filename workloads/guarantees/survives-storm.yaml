@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/guarantee.json
 promise: No write is lost and no replica stuck if faults overlap.
 min_nodes: 3
-failover: 1s
+failover: 750ms
 faults:
   # This measures a failover. The old leader then misses enough writes to need a snapshot.
   - after: recovery
@@ -71,7 +71,7 @@ faults:
     needs: survives-disk-errors
     for: 700ms
     one_of:
-      - disk: { node: any, on: fsync, error: EIO, lose: true }
+      - disk: { node: any, on: fsync, error: EIO }
       - disk: { node: any, on: write, error: ENOSPC }
 
   # A stuck replica harms nobody while the others are a majority. So each node is needed once.

@@ -22,6 +22,9 @@ use checker_timeline::responses::is_served;
 /// Name of the check.
 pub const NAME: &str = "guarantees";
 
+/// With fewer writes than an orderly guarantee waits for, a storm had next to nothing to lose.
+const STORM_WRITES_MIN: usize = 20;
+
 /// The time in which a guarantee was tested: from its first rule until the next guarantee begins,
 /// or the final reads do. So it includes the recovery from its faults.
 pub struct Turn<'a> {
@@ -73,7 +76,8 @@ pub fn check(
         return Some(CheckReport::invalid(NAME, first.summary.clone(), violations));
     }
 
-    let hindered = plan.guarantees.iter().find_map(|it| Some((&it.name, it.obstacle.as_ref()?)));
+    let hindered =
+        plan.guarantees.iter().find_map(|it| Some((&it.name, obstacle(history, plan, it)?)));
     let (verdict, detail) = match (hindered, first_unplayed(plan, &turns)) {
         (Some((name, obstacle)), _) => {
             (Verdict::Unknown, format!("{name} cannot pass: {obstacle}"))
@@ -82,6 +86,30 @@ pub fn check(
         (None, None) => (Verdict::Valid, format!("{} played", counted(turns.len(), "guarantee"))),
     };
     Some(CheckReport::new(NAME, verdict, detail))
+}
+
+/// Says why a guarantee cannot pass, whatever the checks find.
+pub fn obstacle(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan) -> Option<String> {
+    guarantee.obstacle.clone().or_else(|| {
+        let writes =
+            writes_in_storm(history, plan, guarantee).filter(|it| *it < STORM_WRITES_MIN)?;
+        Some(format!(
+            "only {} succeeded in its storm: give it a longer `duration`, or raise `clients.rate`",
+            counted(writes, "write")
+        ))
+    })
+}
+
+/// Counts the writes that succeeded between the first and the last fault of a guarantee's storm.
+fn writes_in_storm(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan) -> Option<usize> {
+    let of_storms = plan.expect.faults.iter().filter(|it| it.in_storm).map(|it| it.rule as u64);
+    let rules = BTreeSet::from_iter(of_storms.filter(|rule| guarantee.rules.contains(rule)));
+    let mut faults = history.nemesis().iter().filter(|line| {
+        line.fault.is_some() && FaultLine::of(line).rule().is_some_and(|it| rules.contains(&it))
+    });
+    let storm = faults.next()?.time..faults.next_back()?.time;
+    let served = history.views().filter(|it| is_served(it) && plan.demands.tests_writing(it));
+    Some(served.filter(|it| it.completed_time().is_some_and(|at| storm.contains(&at))).count())
 }
 
 /// Returns the first guarantee that has rules, and was not played to its end.

@@ -172,7 +172,8 @@ fn result_of(
             format!("it may have caused what the final checks found; {alone}"),
         );
     }
-    match guarantee.obstacle.clone().or_else(|| evidence.doubt_about(turn)) {
+    let obstacle = guarantees::obstacle(evidence.history, evidence.plan, guarantee);
+    match obstacle.or_else(|| evidence.doubt_about(turn)) {
         Some(doubt) => (Verdict::Unknown, doubt),
         None => (Verdict::Valid, figures(evidence, turn)),
     }

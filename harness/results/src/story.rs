@@ -8,8 +8,8 @@ use faultline_base::console::counted;
 
 /// The most faults of one incident that are named.
 const FAULTS_MAX: usize = 4;
-/// How many faults before a violation are listed, if its incident has too many to name.
-const LAST_FAULTS: usize = 6;
+/// How many faults before the first violation of a gate are listed.
+const LAST_FAULTS: usize = 5;
 /// The most leaders that are named between the first and the last of an incident.
 const LEADERS_BETWEEN_MAX: usize = 1;
 
@@ -85,11 +85,10 @@ impl<'a> Story<'a> {
         Self { incidents: (1..).zip(&verdict.incidents).map(row).collect(), entries }
     }
 
-    /// Lists the last faults before the first violation, if it is in a storm of faults. The row of
-    /// its incident names only the first ones.
+    /// Lists the last faults before the first violation of a gate, whose storm has hundreds.
     pub(crate) fn last_faults(&self) -> String {
-        let row =
-            self.incidents.iter().find(|it| it.has_first_violation && it.faults.len() > FAULTS_MAX);
+        let row = self.incidents.iter().find(|row| row.has_first_violation);
+        let row = row.filter(|row| !row.verdict.guarantees.is_empty());
         let Some(row) = row else { return String::new() };
         let seen = self.entries[0].proof.time.unwrap_or(u64::MAX);
         let mut faults = Vec::from_iter(

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{Guarantee, Workload};
 use faultline_spec::yaml::{Setting, in_line};
 use faultline_systems::load::load_with;
 
@@ -34,10 +34,12 @@ impl Fitting<'_> {
     /// Returns a setting for each guarantee that could not run here, even alone.
     fn unplayable(&self, workload: &Workload, settings: &[Setting]) -> Vec<Setting> {
         let mut unplayable = Vec::new();
-        for (place, guarantee) in workload.guarantees.iter().enumerate() {
-            // Its rules may need one of the earlier guarantees.
+        // A rule is left out if the guarantee that it needs cannot be played, so those come first.
+        let mut guarantees = Vec::from_iter(workload.guarantees.iter().enumerate());
+        guarantees.sort_by_key(|(_, guarantee)| !is_needed(workload, guarantee));
+        for (place, guarantee) in guarantees {
             let alone = [settings, &unplayable, &[Setting::only(&guarantee.name)]].concat();
-            if workload.rules_of(guarantee).next().is_some()
+            if (workload.rules_of(guarantee).next().is_some() || is_needed(workload, guarantee))
                 && let Some(why) = self.obstacle_on_any_links(&alone)
             {
                 let setting = format!("guarantees.{place}.not_played={}", in_line(&why.into()));
@@ -67,4 +69,8 @@ impl Fitting<'_> {
     fn load(&self, settings: &[Setting]) -> Option<Workload> {
         load_with(self.file, settings, self.only_seed).ok()
     }
+}
+
+fn is_needed(workload: &Workload, guarantee: &Guarantee) -> bool {
+    workload.faults.iter().any(|rule| rule.needs.as_ref() == Some(&guarantee.name))
 }

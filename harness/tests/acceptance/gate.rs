@@ -89,7 +89,7 @@ fn run_replays_and_shrinks_without_the_file_of_its_guarantee() {
     std::fs::remove_file(place.path().join("alone.yaml")).unwrap();
     check(&place, &["simulate", "runs/latest/workload.yaml"], 1, &["in alone"]);
     check(&place, &["shrink", "runs/latest"], 1, &["reproduced"]);
-    let small = place.read("shrunk/gate.yaml");
+    let small = place.read("shrunk/workload.yaml");
     assert!(small.contains("alone") && !small.contains("survives-crash"), "{small}");
 }
 

@@ -55,6 +55,20 @@ fn failure_in_a_storm_shows_the_last_faults() {
 }
 
 #[test]
+fn storm_without_writes_does_not_pass() {
+    let rule = "{ after: recovery, every: 1s, during: 0s..10s, for: 990ms, kill: all }";
+    let place = gate(&format!("{{ name: own, promise: It works., faults: [{rule}] }}"));
+    check(&place, &SIMULATE, 3, &["UNKNOWN  own", "succeeded in its storm"]);
+}
+
+#[test]
+fn storm_that_the_run_would_cut_short_is_refused() {
+    let place = gate("{ name: survives-storm, duration: 3h }");
+    check(&place, &["validate", "gate.yaml"], 2, &["raise `duration`"]);
+    check(&gate(SHORT), &["validate", "gate.yaml", "--set=swarm=true"], 2, &["cannot be a swarm"]);
+}
+
+#[test]
 fn rule_that_needs_an_unknown_guarantee_is_refused() {
     let rule = "{ after: recovery, needs: survives-powerloss, for: 1s, kill: any }";
     let place = gate(&format!("{{ name: own, promise: It works., faults: [{rule}] }}"));

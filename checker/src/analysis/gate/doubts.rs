@@ -150,9 +150,9 @@ impl<'a> Evidence<'a> {
     fn without_effect(&self, turn: &Turn<'_>) -> Option<&'a FaultReport> {
         for rule in &turn.guarantee.rules {
             let faults = Vec::from_iter(self.faults_of(&[*rule]));
-            let is_in_storm =
-                self.plan.expect.faults.iter().any(|it| it.rule as u64 == *rule && it.in_storm);
-            let may_miss = is_in_storm && faults.iter().any(|fault| fault.effective);
+            let expected = self.plan.expect.faults.iter().find(|it| it.rule as u64 == *rule);
+            let has_fired = faults.iter().any(|fault| fault.effective);
+            let may_miss = expected.is_some_and(|it| it.at_least == 0 || it.in_storm && has_fired);
             if let Some(missed) = faults.into_iter().find(|fault| !may_miss && !fault.effective) {
                 return Some(missed);
             }

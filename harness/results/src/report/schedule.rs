@@ -41,6 +41,10 @@ pub fn planned_rows(schedule: &Schedule) -> Vec<PlannedRow> {
         let rounds = occurrence.rounds.len();
         for (index, round) in occurrence.rounds.iter().take(ROUNDS_MAX).enumerate() {
             let begins = match &occurrence.on {
+                None if occurrence.storm.is_some() => {
+                    let after = format!("{:.3} s into the storm", occurrence.at.as_secs_f64());
+                    Begin { at: None, after }
+                }
                 None if occurrence.after_recovery => {
                     Begin { at: None, after: "after recovery".into() }
                 }

@@ -91,8 +91,6 @@ async fn rule_of_storm(occurrences: Occurrences, start: Instant) -> Option<Occur
             tokio::time::sleep_until(start + at).await;
             task.rounds(occurrence).await;
             task.await_heals().await;
-        } else {
-            task.leave_out(&occurrence);
         }
         last = Some(task);
     }

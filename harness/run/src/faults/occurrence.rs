@@ -51,7 +51,7 @@ pub(super) struct OccurrenceTask {
     injected: Vec<PlannedFault>,
     /// Whether a step has waited in vain for writes, or for a node.
     pub(super) has_stalled: bool,
-    /// How long its steps have waited until the other nodes served without one.
+    /// How long the other nodes took to serve without one, each time that a step waited for that.
     pub(super) failovers: Vec<Duration>,
 }
 
@@ -166,13 +166,6 @@ impl OccurrenceTask {
     pub(super) async fn end_turn(&self, wait: &RecoveryWait, is_last: bool) {
         if is_last && wait.full.as_ref().is_some_and(|full| full.follows_last_rule) {
             self.has_recovered(wait, self.service(wait)).await;
-        }
-    }
-
-    /// Tells the scheduler that the faults of an occurrence are no longer planned.
-    pub(super) fn leave_out(&self, occurrence: &Occurrence) {
-        for planned in occurrence.faults() {
-            let _ = self.report.send(Report::Handled(planned.id.clone()));
         }
     }
 
@@ -331,11 +324,9 @@ impl OccurrenceTask {
         let outcome = match condition {
             Condition::Event(trigger) => {
                 let new = || EventStream::new(self.events.clone(), trigger.clone(), seed(step));
-                let began = Instant::now();
-                let arrival = self.arrival(watched.unwrap_or_else(new), step).await;
-                if let Trigger::Served(Served { without: Some(_), .. }) = trigger {
-                    self.failovers.push(began.elapsed());
-                }
+                let arrival = self.arrival(watched.unwrap_or_else(new), step);
+                let (arrival, failover) = tokio::join!(arrival, self.failover(trigger, step));
+                self.failovers.extend(failover);
                 self.has_stalled |=
                     arrival.is_err() && matches!(trigger, Trigger::Served(_) | Trigger::Ready(_));
                 arrival.map(|arrival| start.arrivals.push(arrival))
@@ -347,6 +338,17 @@ impl OccurrenceTask {
         };
         let _ = self.report.send(Report::GoesOn(self.number));
         outcome
+    }
+
+    /// If a step waits for writes without some node, returns how long the first of them takes.
+    async fn failover(&self, trigger: &Trigger, step: &Step) -> Option<Duration> {
+        let Trigger::Served(served @ Served { without: Some(_), .. }) = trigger else {
+            return None;
+        };
+        let first = Condition::Event(Trigger::Served(Served { writes: 1, ..served.clone() }));
+        let began = Instant::now();
+        let _ = timeout(step.within?, self.events.wait(&first, seed(step))).await;
+        Some(began.elapsed())
     }
 
     /// Waits for the next event. With a limit, it records the wait, and fails if the limit passes.

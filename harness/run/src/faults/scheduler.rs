@@ -46,7 +46,10 @@ impl Scheduler {
             let task =
                 OccurrenceTask::new(number, occurrence.rule, events, steering, commands, &report);
             if occurrence.after_recovery || occurrence.after_start {
-                chained.extend(occurrence.faults().cloned());
+                // A storm plans more faults than a slow system gets.
+                if occurrence.storm.is_none() {
+                    chained.extend(occurrence.faults().cloned());
+                }
                 chain.push((task, occurrence));
             } else {
                 if occurrence.on.is_none() {

@@ -313,7 +313,11 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
         } else {
             Some(rule.occurrences(workload.duration) as u64)
         },
-        at_least: workload.expect.faults.as_ref().map_or(1, |floors| floors.of(place)).into(),
+        at_least: match &workload.expect.faults {
+            Some(floors) => floors.of(place).into(),
+            // The guarantee that a rule needs has confirmed such faults, so they may miss here.
+            None => (rule.needs.is_none() || !rule.when.is_storm()).into(),
+        },
         in_storm: rule.when.is_storm(),
     };
     // A rule that only lets the clients rest has no effect to confirm.

@@ -119,8 +119,13 @@ impl Case {
 
 /// Keeps only the guarantees that still have rules. The others would make every run unknown.
 fn drop_unused_guarantees(file: &mut Value) {
-    let rules = file["faults"].as_array().into_iter().flatten();
-    let used = Vec::from_iter(rules.map(|rule| rule["guarantee"].clone()));
+    let mut used = Vec::new();
+    let rules = file.get_mut("faults").and_then(Value::as_array_mut).into_iter().flatten();
+    for rule in rules.filter_map(Value::as_object_mut) {
+        // The rule has to stay, also without the guarantee that it needs.
+        rule.remove("needs");
+        used.extend(rule.get("guarantee").cloned());
+    }
     let Some(fields) = file.as_object_mut() else { return };
     let Some(Value::Array(mut guarantees)) = fields.remove("guarantees") else { return };
     guarantees.retain(|guarantee| used.contains(&guarantee["name"]));

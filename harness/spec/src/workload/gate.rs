@@ -19,7 +19,6 @@ use crate::yaml::{self, Branch, Problem, Segment, Syntax, Tree, suggest};
 
 const GUARANTEES: &str = "guarantees";
 const FAULTS: &str = "faults";
-const NEEDS: &str = "needs";
 const ONLY: &str = "only";
 const DURATION: &str = "duration";
 const WAITS: &str = "recovers_between_rules";
@@ -81,7 +80,7 @@ impl GateSyntax<'_> {
             }
         }
 
-        let mut rules = without_unneeded(rules, &guarantees);
+        rules.retain(|rule| !lacks_needed(rule.value(), &guarantees));
 
         let only = file.value()[ONLY].as_sequence();
         for guarantee in guarantees.iter().map(Branch::value) {
@@ -127,23 +126,14 @@ impl GateSyntax<'_> {
     }
 }
 
-/// Leaves out each rule that `needs` a built-in guarantee that the gate lacks, or one that it
-/// cannot play. Any other name stays in its rule, so that validation reports it.
-fn without_unneeded(rules: Vec<Branch>, guarantees: &[Branch]) -> Vec<Branch> {
-    let mut kept = Vec::new();
-    for mut rule in rules {
-        let needs = &rule.value()[NEEDS];
-        match guarantees.iter().map(Branch::value).find(|it| it["name"] == *needs) {
-            Some(needed) if !needed["not_played"].is_null() => continue,
-            Some(_) => rule.tree().remove(NEEDS),
-            None if needs.as_str().is_some_and(|it| Guarantee::built_in_text(it).is_some()) => {
-                continue;
-            }
-            None => {}
-        }
-        kept.push(rule);
+/// Whether a rule `needs` a built-in guarantee that the gate lacks, or one that it cannot play.
+/// Validation reports any other name.
+fn lacks_needed(rule: &Value, guarantees: &[Branch]) -> bool {
+    let Some(name) = rule["needs"].as_str() else { return false };
+    match guarantees.iter().map(Branch::value).find(|it| it["name"] == name) {
+        Some(needed) => !needed["not_played"].is_null(),
+        None => Guarantee::built_in_text(name).is_some(),
     }
-    kept
 }
 
 fn read_built_in(name: &str) -> Result<(String, String), String> {

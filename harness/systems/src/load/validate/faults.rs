@@ -69,6 +69,11 @@ impl Validation<'_> {
                 let short = format!("a fault must be shorter than its period of {period_words}");
                 self.require(length < *period, &length_key, short);
                 let window = rule.window(duration);
+                let late =
+                    format!("the run ends after {}: raise `duration`", duration_words(duration));
+                if rule.during.is_some() && (window.is_empty() || window.end > duration) {
+                    return self.require(false, &key("during"), late);
+                }
                 let whole = match rule.during {
                     Some(_) => {
                         format!("the rule's time of {}", duration_words(window.end - window.start))

@@ -20,6 +20,8 @@ impl Validation<'_> {
             &path!["only"],
             "name at least one guarantee",
         );
+        let message = "a gate plays all rules of its guarantees, so it cannot be a swarm";
+        self.require(!workload.swarm || names.is_empty(), &path!["swarm"], message);
         for name in workload.only.iter().flatten() {
             self.is_listed(&path!["only"], name, &names);
         }
@@ -43,10 +45,9 @@ impl Validation<'_> {
         self.require(is_tested, path, format!("`{name}` needs rules, under `faults`"));
         let message = format!("each rule of `{name}` needs `after: recovery`");
         self.require(rules.iter().all(|rule| rule.when.is_chained()), path, message);
-        let is_for_storm = guarantee.duration.is_some() || guarantee.failover.is_some();
         let has_storm = rules.iter().any(|rule| rule.when.is_storm());
-        let message = format!("`duration` and `failover` are for storms, and `{name}` has none");
-        self.require(!is_for_storm || has_storm || rules.is_empty(), path, message);
+        let message = format!("`duration` is for storms, and `{name}` has none");
+        self.require(guarantee.duration.is_none() || has_storm || rules.is_empty(), path, message);
         let has_nodes = workload.system.layout().voters().len() >= *min_nodes;
         let message = format!("`{name}` needs at least {min_nodes} nodes that vote");
         self.require(has_nodes || rules.is_empty(), path, message);

@@ -1,6 +1,6 @@
 # Runs Faultline, and fails unless it gives the expected result.
 
-repeat_unknown=$PWD/harness/tests/support/repeat-unknown
+export repeat_unknown=$PWD/harness/tests/support/repeat-unknown
 
 # expect CODE COMMAND...
 expect() {

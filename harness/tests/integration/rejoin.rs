@@ -72,3 +72,13 @@ fn guarantee_about_a_leader_cannot_pass_unless_the_file_says_which_node_leads() 
     let Some(place) = gate("", slow) else { return };
     check(&place, &RUN, 3, &["slow cannot pass", "`leader: none`"]);
 }
+
+#[test]
+fn pause_during_slow_syncs_gives_no_thread_an_error() {
+    let rule = "{ after: recovery, sequence: [{ inject: [disk: { node: n1, on: fsync, delay: 2s }] }, \
+                { wait: 200ms }, { for: 300ms, pause: n1 }] }";
+    let own = format!("{{ name: own, promise: It works., faults: [{rule}, {rule}, {rule}] }}");
+    let Some(place) = gate("leader: none", &own) else { return };
+    place.file("server.py", include_str!("../programs/syncing_threads.py"));
+    check(&place, &[&RUN[..], &["--set=system.nodes=1"]].concat(), 0, &[]);
+}

@@ -162,7 +162,7 @@ class Action(Gate):
         self.workload("../gate.yaml", duration="1h")
         job = self.expect(3, self.gate(cancel=True))
         self.assertTrue((job.home / "summary").read_text())
-        self.assertTrue(list(self.site.glob("artifacts/faultline-runs/ci-*/report.html")))
+        self.assertTrue(list(self.site.glob("artifacts/faultline-runs/gate-*/report.html")))
 
     def test_restricted_namespaces_are_a_warning_without_sudo(self) -> None:
         self.stand_in("sysctl", "echo 1")
@@ -181,13 +181,13 @@ class Template(Gate):
     def test_cancelled_job_writes_its_reports(self) -> None:
         self.workload("../gate.yaml", duration="1h")
         job = self.gate(cancel=True)
-        self.assertTrue(list(job.work.glob("runs/ci-*/report.html")), job.log)
+        self.assertTrue(list(job.work.glob("runs/gate-*/report.html")), job.log)
 
     def test_red_job_uploads_its_runs(self) -> None:
         self.workload("../gate.yaml", "bug")
         (report,) = self.expect(1, self.gate()).junit
         self.assertIn("<failure", report)
-        self.assertTrue(list(self.site.glob("artifacts/faults-1/runs/ci-*/report.html")))
+        self.assertTrue(list(self.site.glob("artifacts/faults-1/runs/gate-*/report.html")))
 
 
 class Examples(Site):

@@ -82,7 +82,7 @@ class Job:
         while time.monotonic() < deadline:
             with suppress(subprocess.TimeoutExpired):
                 return process.communicate(timeout=0.1)[0]
-            if self.cancel and (self.work / "workloads/serving").exists():
+            if self.cancel and any(self.work.glob("**/changes/**/serving")):
                 self.cancel, self.status = False, "cancelled"
                 self.interrupt(process.pid)
         raise TimeoutError(f"this script hangs:\n{(self.home / 'script').read_text()}")

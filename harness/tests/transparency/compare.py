@@ -208,6 +208,9 @@ def main():
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--bare"]:
         raise_loopback()
+    if sys.argv[1:2] == ["--node"]:
+        # pjdfstest changes its user, who has to pass through the directory of the run.
+        Path.cwd().parents[2].chmod(0o711)
     if sys.argv[1:2] in (["--bare"], ["--node"]):
         run_suites(Path(sys.argv[2]), sys.argv[3:])
     else:

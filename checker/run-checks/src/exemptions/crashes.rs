@@ -1,7 +1,9 @@
 //! Decides who is to blame for the exit of a process, or for a forbidden line in its log.
 
+use std::collections::BTreeSet;
+
 use checker_base::history::{Event, History, Outcome, View};
-use checker_base::nemesis::{EndCause, ProcessEnd};
+use checker_base::nemesis::{EndCause, FaultLine, Note, ProcessEnd};
 use checker_base::report::{CheckReport, Violation};
 use checker_base::text::printable;
 use checker_timeline::between::completed_between;
@@ -39,7 +41,7 @@ pub(crate) struct Exemptions<'a> {
     history: &'a History,
     disks: Disks<'a>,
     demands: &'a Demands,
-    /// When each fault was injected, in order.
+    /// When each fault or storm began, in order.
     fault_starts: Vec<u64>,
     periods: Vec<Period>,
     contract: Contract,
@@ -49,8 +51,7 @@ impl<'a> Exemptions<'a> {
     pub(crate) fn of(history: &'a History, demands: &'a Demands, contract: Contract) -> Self {
         let processes = Processes::of(history);
         let disks = Disks::of(history, &processes);
-        let mut fault_starts = Vec::from_iter(faults(history).iter().filter_map(|it| it.began));
-        fault_starts.sort_unstable();
+        let fault_starts = fault_starts(history);
         Self {
             processes,
             history,
@@ -223,6 +224,28 @@ impl<'a> Exemptions<'a> {
     }
 }
 
+/// Lists when the faults began, in order. A storm counts as one fault: some of its own begin at
+/// any moment, also before a paused node can react to its disk.
+fn fault_starts(history: &History) -> Vec<u64> {
+    let mut starts = Vec::new();
+    let mut storm_rules = BTreeSet::new();
+    for line in Note::RuleStarted.lines(history) {
+        if FaultLine::of(line).slowdown().is_some() {
+            starts.push(line.time);
+            storm_rules.extend(FaultLine::of(line).rule());
+        }
+    }
+    let is_in_storm =
+        |line: &&Event| FaultLine::of(line).rule().is_some_and(|it| storm_rules.contains(&it));
+    let in_storms =
+        BTreeSet::from_iter(history.nemesis().iter().filter(is_in_storm).flat_map(|it| &it.fault));
+    starts.extend(
+        faults(history).iter().filter(|it| !in_storms.contains(&it.id)).filter_map(|it| it.began),
+    );
+    starts.sort_unstable();
+    starts
+}
+
 /// Symptoms by who is to blame.
 #[derive(Default)]
 pub(crate) struct Blamed {
@@ -338,6 +361,12 @@ mod tests {
         };
         assert_eq!([verdict(2, ""), verdict(4, "")], [Verdict::Valid, Verdict::Unknown]);
         assert_eq!(verdict(4, r#","ended_ns":2"#), Verdict::Valid, "it was only recorded late");
+
+        let storm = nemesis("rule-started", r#"{"rule":2,"slowdown":1}"#);
+        let in_storm = |line| Event { value: serde_json::json!({ "rule": 2 }), ..line };
+        let pause = Vec::from_iter(fault("f3", "pause", &[4, 4, 4]).into_iter().map(in_storm));
+        let events = [vec![storm], fault("f2", "start-disk", &[1, 1, 3]), pause].concat();
+        assert_eq!(checked(events, r#"{"incarnation":1}"#), Verdict::Valid, "a storm is one fault");
     }
 
     #[test]

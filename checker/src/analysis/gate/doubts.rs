@@ -9,7 +9,7 @@ use checker_base::report::{CheckReport, WarningKind};
 use checker_base::verdict::{FaultReport, Verdict};
 use checker_run_checks::guarantees::{self, Turn, is_expired_wait};
 use checker_run_checks::incidents::Incident;
-use checker_run_checks::{evidence, faults_effective, progress, warnings};
+use checker_run_checks::{evidence, faults_effective, node_logs, progress, warnings};
 use checker_timeline::baseline::DEFAULT_LIMIT;
 use checker_timeline::plan::RunPlan;
 
@@ -105,6 +105,7 @@ impl<'a> Evidence<'a> {
         Some(match (check.name.as_str(), Class::of(check)) {
             (warnings::NAME | guarantees::NAME, _) | (_, Class::Host) => return None,
             (faults_effective::NAME, _) => Subject::Faults,
+            (node_logs::NAME, _) => Subject::Nodes,
             (progress::NAME, _) => Subject::Outage,
             (evidence::NAME, _) if has_missed_state => Subject::PowerLoss,
             (evidence::NAME, _) | (_, Class::Safety | Class::Evidence) => Subject::History,

@@ -174,8 +174,11 @@ pub(super) fn is_waited_for(held: &Notification) -> bool {
 }
 
 /// Whether a thread has been signalled to stop, and will as soon as its call returns.
+///
+/// All threads show the signal of their process, but the kernel interrupts only the main thread.
+/// Another one would not repeat its call, and the program would see the error number 513.
 pub(super) fn is_to_stop(thread: u32) -> bool {
-    proc::status(thread).is_ok_and(|status| has_pending_stop(&status))
+    proc::status(thread).is_ok_and(|status| status.pid == status.tgid && has_pending_stop(&status))
 }
 
 /// Whether a thread may be in the call with this number. The kernel names the call only of a thread

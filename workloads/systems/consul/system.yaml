@@ -43,6 +43,12 @@ ready:
   when: status == 200 and body
   agree: body
 
+# Autopilot removes a server that was away. It forwards requests long before it votes again.
+rejoined:
+  http: { url: "http://{{ node.address }}:8500/v1/operator/raft/configuration" }
+  when: >-
+    status == 200 and node.name in body.Servers | selectattr("Voter") | map(attribute="Node")
+
 leader:
   http: { url: "http://{{ node.address }}:8500/v1/status/leader" }
   leads: status == 200 and body == node.address ~ ":8300"

@@ -2,7 +2,7 @@
 //!
 //! For example, a storm deposes the leader every 2 s, and is written for a failover of 1 s. A
 //! system that needs 3 s would never have a leader. So its faults last three times as long, and
-//! come a third as often. The storm as a whole keeps its length.
+//! come a third as often. The storm keeps its length while each rule still fires twice in it.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -12,6 +12,8 @@ use crate::workload::{FaultRule, Lasts, When, Workload};
 
 /// Even in the slowest storm, each rule fires so often.
 const OCCURRENCES_MIN: usize = 2;
+/// How many times longer a storm may get for that, so that the run ends within its limit.
+const GROWTH_MAX: u32 = 10;
 
 /// The place of an occurrence in a storm.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +24,10 @@ pub struct InStorm {
     pub window: Range<Duration>,
     /// The failover that the storm is written for. Without one, it keeps its times.
     failover: Option<Duration>,
+    /// The largest slowdown that fits into its length.
     slowdown_max: u32,
+    /// How many times longer it may get. A `duration` of its guarantee is kept.
+    growth_max: u32,
 }
 
 impl InStorm {
@@ -36,6 +41,11 @@ impl InStorm {
             window: workload.faults[place].window(workload.duration),
             failover: guarantee.and_then(|guarantee| guarantee.failover),
             slowdown_max: (rarest / OCCURRENCES_MIN).max(1) as u32,
+            growth_max: if guarantee.is_some_and(|it| it.duration.is_none()) {
+                GROWTH_MAX
+            } else {
+                1
+            },
         })
     }
 
@@ -48,15 +58,18 @@ impl InStorm {
         else {
             return 1;
         };
-        (median.div_duration_f64(written).round() as u32).clamp(1, self.slowdown_max)
+        (median.div_duration_f64(written).round() as u32)
+            .clamp(1, self.slowdown_max * self.growth_max)
     }
 }
 
 impl Occurrence {
     /// Stretches the times of an occurrence in a storm. It may then lie beyond its window.
     pub fn slow_down(&mut self, factor: u32) {
-        let Some(InStorm { window, .. }) = &self.storm else { return };
-        self.at = window.start + (self.at - window.start) * factor;
+        let Some(InStorm { window, slowdown_max, .. }) = &mut self.storm else { return };
+        let growth = factor.div_ceil(*slowdown_max);
+        self.at = window.start * growth + (self.at - window.start) * factor;
+        *window = window.start * growth..window.end * growth;
         for step in self.rounds.iter_mut().flatten() {
             if let Lasts::For(duration) = &mut step.lasts {
                 *duration *= factor;

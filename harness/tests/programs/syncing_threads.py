@@ -16,7 +16,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(values.get(self.path, b""))
 
-    do_GET = do_PUT = respond  # noqa: N815
+    do_GET = do_PUT = respond
 
     def log_message(self, *_):
         pass

@@ -46,9 +46,11 @@ faults:
   - after: recovery
     every: 6s
     during: 0s..2m
-    needs: survives-slow-disk
+    needs: [survives-slow-disk]
     for: 2s
-    disk: { node: any, on: fsync, delay: 200ms }
+    one_of:
+      - disk: { node: any, on: fsync, delay: 200ms }
+      - disk: { node: all, on: fsync, delay: 200ms, share: 20% }
 
   # The other rules end earlier, because a restart can repair what the last faults have broken.
   - after: recovery
@@ -59,7 +61,7 @@ faults:
   - after: recovery
     every: 7s
     during: 0s..100s
-    needs: survives-power-loss
+    needs: [survives-power-loss]
     for: 200ms
     one_of:
       - power_loss: all
@@ -68,11 +70,20 @@ faults:
   - after: recovery
     every: 8s
     during: 0s..100s
-    needs: survives-disk-errors
+    needs: [survives-disk-errors]
     for: 700ms
     one_of:
       - disk: { node: any, on: fsync, error: EIO }
       - disk: { node: any, on: write, error: ENOSPC }
+  # A write that is acknowledged although no disk could sync it does not survive a power loss.
+  - after: recovery
+    every: 8s
+    during: 0s..100s
+    needs: [survives-disk-errors, survives-power-loss]
+    sequence:
+      - { for: 700ms, next: 0s, disk: { node: all, on: fsync, error: EIO } }
+      - { wait: 300ms, until: { served: { writes: 3 } } }
+      - { for: 200ms, power_loss: all }
 
   # A stuck replica harms nobody while the others are a majority. So each node is needed once.
   - after: recovery

@@ -72,5 +72,5 @@ impl Fitting<'_> {
 }
 
 fn is_needed(workload: &Workload, guarantee: &Guarantee) -> bool {
-    workload.faults.iter().any(|rule| rule.needs.as_ref() == Some(&guarantee.name))
+    workload.faults.iter().any(|rule| rule.needs.contains(&guarantee.name))
 }

@@ -1,9 +1,11 @@
 //! Plays the rules with `after` in turns. A turn is a single rule, or all rules of a storm.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
+use faultline_base::recorder::WriteCount;
 use faultline_spec::plan::Occurrence;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -82,15 +84,22 @@ async fn storm(
 }
 
 /// Plays the occurrences that can begin within their rule's part of a storm. Returns the last task.
+///
+/// One is left out if no write has succeeded since the previous one began. A system that is slow to
+/// start would otherwise never serve, and so have nothing to lose.
 async fn rule_of_storm(occurrences: Occurrences, start: Instant) -> Option<OccurrenceTask> {
     let mut last = None;
+    let mut writes: Option<Arc<WriteCount>> = None;
     for (mut task, occurrence) in occurrences {
         // The occurrence before it may have been late.
         let at = occurrence.at.max(start.elapsed());
         if occurrence.storm.as_ref().is_some_and(|storm| at < storm.window.end) {
             tokio::time::sleep_until(start + at).await;
-            task.rounds(occurrence).await;
-            task.await_heals().await;
+            if writes.as_ref().is_none_or(|writes| writes.get() > 0) {
+                writes = Some(task.count_writes());
+                task.rounds(occurrence).await;
+                task.await_heals().await;
+            }
         }
         last = Some(task);
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use checker::nemesis::{FaultLine, Note};
 use checker::timeline::baseline::EXTRA_WAIT;
 use faultline_base::random::stream;
-use faultline_base::recorder::Line;
+use faultline_base::recorder::{Line, WriteCount};
 use faultline_spec::plan::{Condition, Occurrence, PlannedFault, Step};
 use faultline_spec::workload::{Lasts, Served, Target, Trigger, duration_words};
 use scopeguard::ScopeGuard;
@@ -529,6 +529,11 @@ impl OccurrenceTask {
         if required {
             let _ = self.report.send(Report::Waits(self.number, unmet));
         }
+    }
+
+    /// Counts the writes that succeed from now on.
+    pub(super) fn count_writes(&self) -> Arc<WriteCount> {
+        self.events.recorder.count_writes(None)
     }
 
     pub(super) fn record(&self, note: Note, line: FaultLine) {

@@ -316,7 +316,7 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
         at_least: match &workload.expect.faults {
             Some(floors) => floors.of(place).into(),
             // The guarantee that a rule needs has confirmed such faults, so they may miss here.
-            None => (rule.needs.is_none() || !rule.when.is_storm()).into(),
+            None => (rule.needs.is_empty() || !rule.when.is_storm()).into(),
         },
         in_storm: rule.when.is_storm(),
     };

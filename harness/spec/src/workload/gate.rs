@@ -129,11 +129,11 @@ impl GateSyntax<'_> {
 /// Whether a rule `needs` a built-in guarantee that the gate lacks, or one that it cannot play.
 /// Validation reports any other name.
 fn lacks_needed(rule: &Value, guarantees: &[Branch]) -> bool {
-    let Some(name) = rule["needs"].as_str() else { return false };
-    match guarantees.iter().map(Branch::value).find(|it| it["name"] == name) {
+    let mut names = rule["needs"].as_sequence().into_iter().flatten().filter_map(Value::as_str);
+    names.any(|name| match guarantees.iter().map(Branch::value).find(|it| it["name"] == name) {
         Some(needed) => !needed["not_played"].is_null(),
         None => Guarantee::built_in_text(name).is_some(),
-    }
+    })
 }
 
 fn read_built_in(name: &str) -> Result<(String, String), String> {

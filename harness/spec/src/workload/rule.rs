@@ -31,8 +31,8 @@ pub struct FaultRule {
     pub guarantee: Option<String>,
     /// `during`: the part of the run, or of its storm, to which a periodic rule is limited.
     pub during: Option<Range<Duration>>,
-    /// `needs`: the guarantee without which a gate leaves the rule out.
-    pub needs: Option<String>,
+    /// `needs`: the guarantees without which a gate leaves the rule out.
+    pub needs: Vec<String>,
 }
 
 /// When a rule runs. Times count from the start of clients and faults.
@@ -98,8 +98,9 @@ pub(crate) struct RawRule {
     sequence: Option<Vec<RuleStep>>,
     /// The name of the guarantee that the rule tests. The workload that a run stores has this key.
     guarantee: Option<String>,
-    /// Leaves the rule out unless the gate has this guarantee too.
-    needs: Option<String>,
+    /// Leaves the rule out unless the gate has these guarantees too.
+    #[serde(default)]
+    needs: Vec<String>,
 }
 
 impl TryFrom<RawRule> for FaultRule {
@@ -129,7 +130,10 @@ impl TryFrom<RawRule> for FaultRule {
             (None, None, None, Some(After::Recovery)) => When::AfterRecovery,
             (None, None, None, Some(After::Start)) => When::AfterStart,
             (Some(Time(period)), None, None, Some(After::Recovery)) => When::Storm(period),
-            _ => return Err("a fault rule has exactly one of `every`, `at`, `on` and `after`"),
+            _ => {
+                return Err("a fault rule has exactly one of `every`, `at`, `on` and `after`, \
+                            except that a storm's has `every` and `after: recovery`");
+            }
         };
         if during.is_some() && every.is_none() {
             return Err("`during` requires `every`");

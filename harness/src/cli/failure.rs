@@ -41,10 +41,11 @@ pub(super) fn read(
     let rules = as_rules(&stored_run.schedule_text, workload.duration);
     let problem = simulation::problems(&stored_run.dir, workload);
     let history = History::read(&stored_run.dir.join("history.jsonl")).ok();
-    let explicit = if workload.is_reactive() { None } else { original.with_faults(rules) };
+    let explicit = if workload.is_reactive() { None } else { original.with_faults(rules.clone()) };
+    let verdict = &stored_run.run_verdict;
 
     Ok(Failure {
-        timeline: history.and_then(|it| Timeline::of(&it, &stored_run.run_verdict, &violations)),
+        timeline: history.and_then(|it| Timeline::of(&it, verdict, &violations, rules)),
         name: info.workload.clone(),
         seed: info.seed,
         violations,

@@ -55,10 +55,24 @@ fn failure_in_a_storm_shows_the_last_faults() {
 }
 
 #[test]
-fn storm_without_writes_does_not_pass() {
+fn shrink_reduces_a_storm_to_a_few_faults_with_their_times() {
+    let rules = "{ after: recovery, every: 2s, during: 0s..30s, for: 1s, partition: leader }, \
+                 { after: recovery, every: 1s, during: 0s..30s, for: 200ms, pause: follower }";
+    let place = gate(&format!("{{ name: own, promise: It works., faults: [{rules}] }}"));
+    let planted = ["--plant=local-leader-read", "--set=checks=[linearizable]"];
+    check(&place, &[&SIMULATE[..], &planted].concat(), 1, &[]);
+    check(&place, &["shrink", "runs/latest", "--times=2"], 1, &["45 faults", "-> 1 fault "]);
+    assert!(place.read("shrunk/gate.yaml").contains("- { at: "));
+}
+
+#[test]
+fn storm_lets_the_system_serve_and_does_not_pass_without_writes() {
     let rule = "{ after: recovery, every: 1s, during: 0s..10s, for: 990ms, kill: all }";
     let place = gate(&format!("{{ name: own, promise: It works., faults: [{rule}] }}"));
-    check(&place, &SIMULATE, 3, &["UNKNOWN  own", "succeeded in its storm"]);
+    check(&place, &SIMULATE, 0, &[]);
+    assert!((2..10).contains(&times(&place, "kill").len()));
+    let idle = [&SIMULATE[..], &["--set=clients.rate=4/s"]].concat();
+    check(&place, &idle, 3, &["UNKNOWN  own", "succeeded in its storm"]);
 }
 
 #[test]
@@ -70,7 +84,7 @@ fn storm_that_the_run_would_cut_short_is_refused() {
 
 #[test]
 fn rule_that_needs_an_unknown_guarantee_is_refused() {
-    let rule = "{ after: recovery, needs: survives-powerloss, for: 1s, kill: any }";
+    let rule = "{ after: recovery, needs: [survives-powerloss], for: 1s, kill: any }";
     let place = gate(&format!("{{ name: own, promise: It works., faults: [{rule}] }}"));
     check(&place, &["validate", "gate.yaml"], 2, &["no guarantee `survives-powerloss`"]);
 }

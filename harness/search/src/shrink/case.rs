@@ -1,6 +1,7 @@
 //! A workload as data, which can be made simpler and written again.
 
 use std::fmt;
+use std::ops::Range;
 use std::path::Path;
 
 use faultline_base::console::counted;
@@ -43,7 +44,7 @@ impl Case {
         if let Some(system) = system {
             set_system(&mut file, system);
         }
-        Ok(Self::new(file)?.with_explicit_sizes())
+        Ok(Self::new(file)?.with_explicit_sizes().with_explicit_storms())
     }
 
     pub(super) fn new(mut file: Value) -> Result<Self, Diagnostics> {
@@ -60,6 +61,21 @@ impl Case {
         }
         if work.suite().is_none() {
             self.file["workload"]["keys"] = work.keys.into();
+        }
+        self
+    }
+
+    /// Writes the length of a storm into its rules. Its guarantee would stretch shorter ones again.
+    fn with_explicit_storms(mut self) -> Self {
+        for rule in &self.workload.faults {
+            if let Some(Range { start, end }) = rule.during.clone() {
+                let during = format!("{}..{}", duration_words(start), duration_words(end));
+                self.file["faults"][rule.number - 1]["during"] = during.into();
+            }
+        }
+        let guarantees = self.file.get_mut("guarantees").and_then(Value::as_array_mut);
+        for guarantee in guarantees.into_iter().flatten().filter_map(Value::as_object_mut) {
+            guarantee.remove("duration");
         }
         self
     }

@@ -41,6 +41,17 @@ pub(crate) fn with_waits(rule: &Value, kind: &str) -> Option<Value> {
     Some(with_key(rule, "sequence", tidy(steps).into()))
 }
 
+/// Whether a rule is part of a storm.
+pub(crate) fn is_storm(rule: &Value) -> bool {
+    rule["after"].is_string() && rule["every"].is_string()
+}
+
+/// Divides rules into those that belong together: a storm with the rule after it, which needs each
+/// node, and any other rule alone.
+pub(crate) fn turns(rules: &[Value]) -> impl Iterator<Item = &[Value]> {
+    rules.chunk_by(|earlier, _| is_storm(earlier))
+}
+
 /// Returns the items of a list. Any other value has none.
 pub(crate) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)

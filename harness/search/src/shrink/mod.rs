@@ -31,7 +31,7 @@ mod simpler;
 pub use case::Case;
 pub(crate) use case::text as workload_text;
 pub use failure::{Failure, wanted, words};
-pub(crate) use faults::{FAULT_KEYS, fewer_faults, list, with_waits};
+pub(crate) use faults::{FAULT_KEYS, fewer_faults, is_storm, list, turns, with_waits};
 pub use journal::Journal;
 pub use measuring::Found;
 pub use rate::Rate;

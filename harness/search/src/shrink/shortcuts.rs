@@ -9,11 +9,15 @@ use faultline_spec::workload::{When, duration_words};
 use serde_json::{Value, json};
 
 use super::case::Case;
-use super::faults::{FAULT_KEYS, list, tidy};
+use super::faults::{FAULT_KEYS, is_storm, list, tidy};
 use super::reproduction::is_same;
 
 /// How long clients go on after the moment of the violation.
 const AFTERMATH: Duration = Duration::from_secs(1);
+/// How long they run before the first of the faults that are taken from a storm.
+const LEAD_TIME: Duration = Duration::from_secs(1);
+/// How many of the last faults of a storm are tried on their own.
+const LAST_FAULTS: [usize; 5] = [2, 4, 8, 16, 32];
 
 /// What a run had done when its violation occurred. Times count from the start of its clients.
 #[derive(Clone, Debug)]
@@ -25,6 +29,8 @@ pub struct Timeline {
     last_rule: Duration,
     /// How many faults of that rule had begun.
     faults: usize,
+    /// The faults of the whole run, as rules with the times at which they happened.
+    recorded: Vec<Value>,
 }
 
 impl Timeline {
@@ -33,6 +39,7 @@ impl Timeline {
         history: &History,
         verdict: &Judgement,
         wanted: impl IntoIterator<Item = &'a String> + Copy,
+        recorded: Vec<Value>,
     ) -> Option<Self> {
         let start = history.phase("drive")?.time;
         let end = match first_violation_time(verdict, wanted) {
@@ -52,6 +59,7 @@ impl Timeline {
             rules: rules.len(),
             last_rule: since_start(last_rule),
             faults: up_to_last_fault.filter(|it| it.stage == Some(Stage::Plan)).count(),
+            recorded,
         })
     }
 
@@ -86,6 +94,9 @@ impl Timeline {
     fn shorter_chains(&self, case: &Case) -> Vec<Value> {
         let begun = self.rules.min(case.workload.faults.len());
         let mut rules = Vec::from_iter(list(&case.file["faults"]).iter().take(begun).cloned());
+        if rules.last().is_some_and(is_storm) {
+            return self.shorter_storms(case, rules);
+        }
         let Some(last) = rules.pop() else { return Vec::new() };
         let last = self.until_violation(last);
 
@@ -99,6 +110,39 @@ impl Timeline {
 
         rules.push(last.clone());
         vec![with_rules(case, vec![last]), with_rules(case, vec![aged]), with_rules(case, rules)]
+    }
+
+    /// For a violation in the storm with which some rules end: returns its last faults alone, each
+    /// at its time, so that they can be removed one by one. A violation that needs luck gets the
+    /// storm alone, and then with the earlier rules.
+    fn shorter_storms(&self, case: &Case, rules: Vec<Value>) -> Vec<Value> {
+        let storm = self.last_rule..=self.violation;
+        let mut faults = self.recorded.clone();
+        faults.retain(|rule| storm.contains(&time(&rule["at"])));
+
+        let counts = LAST_FAULTS.map(|count| count.min(faults.len())).into_iter();
+        let last = counts.filter(|count| *count > 0).map(|count| &faults[faults.len() - count..]);
+        let mut all = Vec::from_iter(last.map(|faults| self.on_new_cluster(case, faults)));
+
+        let first = rules.iter().rposition(|rule| !is_storm(rule)).map_or(0, |place| place + 1);
+        all.extend([with_rules(case, rules[first..].to_vec()), with_rules(case, rules)]);
+        all
+    }
+
+    /// Moves some rules with times to the start of a run that ends soon after the violation.
+    fn on_new_cluster(&self, case: &Case, rules: &[Value]) -> Value {
+        let first = time(&rules[0]["at"]);
+        let mut end = self.violation - first;
+        let mut moved = rules.to_vec();
+        for rule in &mut moved {
+            let at = time(&rule["at"]) - first;
+            end = end.max(at + time(&rule["for"]));
+            rule["at"] = duration_words(LEAD_TIME + at).into();
+        }
+
+        let mut file = with_rules(case, moved);
+        file["duration"] = duration_words(next_whole_second(LEAD_TIME + end + AFTERMATH)).into();
+        file
     }
 
     /// Cuts a sequence before its first step whose faults had not begun. The first step with faults
@@ -139,6 +183,10 @@ fn with_rules(case: &Case, rules: Vec<Value>) -> Value {
     let mut file = case.file.clone();
     file["faults"] = if rules.is_empty() { "none".into() } else { rules.into() };
     file
+}
+
+fn time(text: &Value) -> Duration {
+    text.as_str().and_then(|it| humantime::parse_duration(it).ok()).unwrap_or_default()
 }
 
 /// Returns the next whole second after `time`.
@@ -191,10 +239,36 @@ mod tests {
             "duration": "1m",
             "faults": [first, rule(&[kill("n1"), kill("n2"), kill("n3")]), first],
         });
-        let timeline = Timeline::of(&history(), &Judgement::of_checks(Vec::new()), &[]).unwrap();
+        let timeline =
+            Timeline::of(&history(), &Judgement::of_checks(Vec::new()), &[], Vec::new()).unwrap();
         let shortcuts = timeline.shortcuts(&Case::new(file).unwrap());
         let aged = rule(&[json!({ "wait": "6s" }), kill("n1"), kill("n2")]);
         let faults = Value::from_iter(shortcuts.iter().map(|file| file["faults"].clone()));
         assert_eq!(faults, json!([[last], [aged], [first, last]]));
+    }
+
+    #[test]
+    fn last_faults_of_a_storm_are_tried_at_their_times_on_a_new_cluster() {
+        let kill = json!([{ "kill": { "node": "any" } }]);
+        let storm = json!({
+            "after": "recovery", "every": "1s", "during": "0s..50s", "for": "500ms", "all_of": kill,
+        });
+        let file = json!({
+            "system": { "kind": "raft", "nodes": 3 },
+            "clients": { "count": 3, "rate": "9/s" },
+            "workload": { "kind": "register", "keys": 1 },
+            "duration": "1m",
+            "faults": [{ "after": "recovery", "for": "1s", "all_of": kill }, storm],
+        });
+        let at = |at: &str| json!({ "at": at, "for": "500ms", "all_of": kill });
+        // The storm begins after 5 s, and the faults end after 8 s.
+        let recorded = ["1s", "5100ms", "6s", "7300ms", "9s"].map(at).into();
+        let verdict = Judgement::of_checks(Vec::new());
+        let timeline = Timeline::of(&history(), &verdict, &[], recorded).unwrap();
+        let shortcuts = timeline.shortcuts(&Case::new(file).unwrap());
+        assert_eq!(shortcuts[0]["faults"], json!([at("1s"), at("2300ms")]));
+        assert_eq!(shortcuts[0]["duration"], "5s");
+        assert_eq!(shortcuts[1]["faults"], json!([at("1s"), at("1900ms"), at("3200ms")]));
+        assert!(shortcuts.iter().any(|file| file["faults"] == json!([storm])));
     }
 }

@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
+use faultline_spec::workload::units::{Time, Window};
 use faultline_spec::workload::{Part, Target, When, Workload, duration_words};
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::faults::fewer_faults;
+use super::faults::{fewer_faults, is_storm};
 
 /// Keys whose numbers are sizes: smaller is simpler. Of others, such as the fraction of lost
 /// packets, that is not known.
@@ -30,6 +32,7 @@ const ROUND_MS: u64 = 100;
 pub(super) fn with_fewer_faults(file: &Value) -> Vec<Value> {
     let Some(rules) = file["faults"].as_array() else { return Vec::new() };
     let mut fewer = vec![Value::from("none")];
+    fewer.extend(with_shorter_storms(rules).map(Value::from));
     fewer.extend(fewer_faults(rules).into_iter().map(Value::from));
     // Faults can depend on each other in pairs, so that none can be left out alone.
     if rules.len() > 2 {
@@ -42,6 +45,28 @@ pub(super) fn with_fewer_faults(file: &Value) -> Vec<Value> {
         file
     };
     fewer.into_iter().map(with).collect()
+}
+
+/// Returns the rules with storms of half their length, if there are any. A rule that would then
+/// never fire is left out.
+fn with_shorter_storms(rules: &[Value]) -> Option<Vec<Value>> {
+    let shorter = Vec::from_iter(rules.iter().filter_map(halved));
+    (shorter != rules && !shorter.is_empty()).then_some(shorter)
+}
+
+fn halved(rule: &Value) -> Option<Value> {
+    let mut rule = rule.clone();
+    if is_storm(&rule) {
+        let Window(during) = Window::deserialize(&rule["during"]).ok()?;
+        let Time(period) = Time::deserialize(&rule["every"]).ok()?;
+        let [start, end] = [during.start, during.end].map(|it| it.as_millis() as u64 / 2);
+        let [start, end] = [start, end].map(Duration::from_millis);
+        if start + period > end {
+            return None;
+        }
+        rule["during"] = format!("{}..{}", duration_words(start), duration_words(end)).into();
+    }
+    Some(rule)
 }
 
 /// Returns workload files that lack one other thing, or have less of it. Not all of them are valid.

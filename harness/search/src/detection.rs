@@ -86,6 +86,9 @@ pub struct Tally {
     pub runs: u64,
     /// Runs with an expected violation; of the correct program, with any violation.
     pub found: u64,
+    /// Runs with a violation of a check that any server gets. None if the audit did not count them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub black_box: Option<u64>,
     /// Runs that ended unknown, or failed. They count as not found.
     #[serde(rename = "undecided")]
     pub unknown: u64,
@@ -224,7 +227,7 @@ mod tests {
 
     #[test]
     fn a_recipe_that_misses_its_bug_fails_the_audit() {
-        let tally = |found, unknown| Tally { runs: 5, found, unknown, first: None };
+        let tally = |found, unknown| Tally { runs: 5, found, unknown, ..Tally::default() };
         let check = |recipe, generic, correct, expected| {
             let sets = ByKind { recipe, generic, ..ByKind::default() };
             let bugs = [("a".to_string(), sets)].into();

@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::analysis::check_names;
+use checker::linearizability;
+use checker::run_checks::{availability, commands, guarantees, nodes_alive, progress, recovery};
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
@@ -9,6 +12,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::detection::{Effort, Kind, Tally};
 use crate::runner::{Run, RunPlan};
+
+/// The checks that any server gets, besides those of its model.
+const BLACK_BOX: [&str; 7] = [
+    linearizability::NAME,
+    commands::NAME,
+    availability::NAME,
+    progress::NAME,
+    recovery::NAME,
+    guarantees::NAME,
+    nodes_alive::NAME,
+];
 
 /// The subject of a series.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +68,13 @@ impl Outcome {
         }
     }
 
+    /// Whether a check has found a violation that needs neither traces nor probes: one of the
+    /// history, of outages or of crashes.
+    fn fails_as_black_box(&self) -> bool {
+        let is_of_model = |name: &str| check_names().all(|other| other != name);
+        self.violated.iter().any(|name| BLACK_BOX.contains(&name.as_str()) || is_of_model(name))
+    }
+
     pub(super) fn passed(&self) -> bool {
         self.decided && self.violated.is_empty()
     }
@@ -79,6 +100,7 @@ impl Series {
             effort = Effort { runs: effort.runs + 1, seconds: effort.seconds + outcome.seconds };
             tally.runs += 1;
             tally.found += u64::from(found);
+            *tally.black_box.get_or_insert(0) += u64::from(outcome.fails_as_black_box());
             tally.unknown += u64::from(!found && !outcome.decided);
             if found && tally.first.is_none() {
                 tally.first = Some(effort);
@@ -166,7 +188,18 @@ mod tests {
     fn only_an_expected_violation_finds_a_bug() {
         let first = Some(Effort { runs: 3, seconds: 30.0 });
         let bug = Subject::Bug("double-vote".into());
-        assert_eq!(tally(bug), Tally { runs: 4, found: 1, unknown: 1, first });
+        assert_eq!(tally(bug), Tally { runs: 4, found: 1, black_box: Some(1), unknown: 1, first });
+    }
+
+    #[test]
+    fn black_box_checks_need_neither_traces_nor_probes() {
+        let is_black_box =
+            |check| Outcome::of(&run(1, ExitCode::Violation, Some(check))).fails_as_black_box();
+        assert!(
+            ["linearizable", "set-full", "progress", "nodes-alive"].into_iter().all(is_black_box)
+        );
+        let others = ["election-safety", "vote-once", "state-digests", "convergence", "invariants"];
+        assert!(!others.into_iter().any(is_black_box));
     }
 
     #[test]

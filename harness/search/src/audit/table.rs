@@ -32,6 +32,10 @@ pub fn summary(detection: &Detection) -> String {
         let tallies = detection.bugs.values().map(|sets| sets.of(kind));
         let tallies = tallies.filter(|tally| tally.runs > 0);
         let tallies: Vec<_> = tallies.collect();
+        if let Some(found) = found_as_black_box(&tallies) {
+            let all = tallies.len();
+            let _ = writeln!(text, "* {name}, by black-box checks: {found} of {all} bugs found");
+        }
         if !tallies.is_empty() {
             let _ = writeln!(text, "* {name}: {}", detections(&tallies));
         }
@@ -46,6 +50,12 @@ pub fn summary(detection: &Detection) -> String {
         let _ = writeln!(text, "* harness mutants: {found} of {all} detected");
     }
     text
+}
+
+/// Counts the bugs that any server would have shown. None if nothing ran, or that is not recorded.
+fn found_as_black_box(tallies: &[&Tally]) -> Option<usize> {
+    let runs = tallies.iter().map(|tally| tally.black_box).collect::<Option<Vec<_>>>()?;
+    (!runs.is_empty()).then(|| runs.iter().filter(|runs| **runs > 0).count())
 }
 
 /// Describes how many bugs were found, and with how much effort.
@@ -91,9 +101,12 @@ fn quantile(efforts: &[Option<Effort>], fraction: f64) -> String {
 }
 
 fn found_cell(tally: &Tally) -> String {
-    match tally.runs {
-        0 => "–".into(),
-        runs => format!("{} of {runs}", tally.found),
+    match (tally.runs, tally.black_box) {
+        (0, _) => "–".into(),
+        (runs, Some(black_box)) => {
+            format!("{} of {runs} ({black_box} as a black box)", tally.found)
+        }
+        (runs, None) => format!("{} of {runs}", tally.found),
     }
 }
 
@@ -109,7 +122,7 @@ mod tests {
 
     fn tally(records: u64, found: u64, runs: u64) -> Tally {
         let first = (found > 0).then_some(Effort { runs, seconds: 10.0 * runs as f64 });
-        Tally { runs: records, found, unknown: 0, first }
+        Tally { runs: records, found, black_box: Some(found / 3), unknown: 0, first }
     }
 
     #[test]
@@ -129,14 +142,17 @@ mod tests {
         insta::assert_snapshot!(markdown(&detection) + "\n" + &summary(&detection), @"
         | bug | by recipe | first | by swarm workloads | first | simulated | first |
         |---|---|---|---|---|---|---|
-        | `easy` | 5 of 5 | run 1, 10 s | 3 of 20 | run 4, 40 s | 4 of 40 | run 9, 90 s |
-        | `hard` | 2 of 5 | run 3, 30 s | 0 of 20 | – | 4 of 40 | run 9, 90 s |
-        | `new` | 4 of 5 | run 2, 20 s | – | – | 4 of 40 | run 9, 90 s |
+        | `easy` | 5 of 5 (1 as a black box) | run 1, 10 s | 3 of 20 (1 as a black box) | run 4, 40 s | 4 of 40 (1 as a black box) | run 9, 90 s |
+        | `hard` | 2 of 5 (0 as a black box) | run 3, 30 s | 0 of 20 (0 as a black box) | – | 4 of 40 (1 as a black box) | run 9, 90 s |
+        | `new` | 4 of 5 (1 as a black box) | run 2, 20 s | – | – | 4 of 40 (1 as a black box) | run 9, 90 s |
 
+        * recipes, by black-box checks: 2 of 3 bugs found
         * recipes: 3 of 3 bugs found in 15 runs; until the first finding: median 2 runs and 20 s, 95th percentile 3 runs and 30 s
         * recipes, correct binary: false positives in 0 of 15 runs (at most 18.2 %, with 95 % confidence); 0 more unknown
+        * swarm workloads, by black-box checks: 1 of 2 bugs found
         * swarm workloads: 1 of 2 bugs found in 40 runs; until the first finding: median 4 runs and 40 s, 95th percentile not reached
         * swarm workloads, correct binary: false positives in 1 of 20 runs (at most 21.7 %, with 95 % confidence); 0 more unknown
+        * swarm workloads, simulated, by black-box checks: 3 of 3 bugs found
         * swarm workloads, simulated: 3 of 3 bugs found in 120 runs; until the first finding: median 9 runs and 90 s, 95th percentile 9 runs and 90 s
         * swarm workloads, simulated, correct binary: false positives in 4 of 40 runs (at most 21.5 %, with 95 % confidence); 0 more unknown
         * harness mutants: 1 of 1 detected

@@ -6,6 +6,7 @@ use faultline_spec::workload::duration_words;
 use faultline_systems::system_file::file::Snapshots;
 use serde_json::Value;
 
+use super::needs::Needs;
 use super::scenarios::scenario::Scenario;
 use super::state::State;
 use super::state::record::Purpose;
@@ -13,6 +14,7 @@ use super::state::stalls::{has_progress_limit, with_progress_limit};
 use super::subject::Subject;
 use super::subject::setup::{BASELINE, Setup};
 use crate::known::Known;
+use crate::shrink::{list, turns};
 
 /// A run to start.
 #[derive(Debug)]
@@ -20,7 +22,7 @@ pub(super) struct Job {
     pub(super) number: u64,
     pub(super) purpose: Purpose,
     pub(super) setup: Setup,
-    /// The scenario of each rule.
+    /// What its rules play, in order.
     pub(super) scenarios: Vec<Scenario>,
     pub(super) workload: Value,
     /// Whether the user has set a limit for recovery. The search's own limits are only guesses.
@@ -38,12 +40,33 @@ pub(super) struct Job {
 }
 
 impl Job {
-    /// Returns the workload that repeats the whole life of a cluster, in which so many rules began.
+    /// Returns the rules of each scenario. A repetition has these too, but no `scenarios`.
+    pub(super) fn rules_by_scenario(&self) -> Vec<&[Value]> {
+        turns(list(&self.workload["faults"])).collect()
+    }
+
+    /// Returns the place of the scenario that has a rule. Both count from 0.
+    pub(super) fn scenario_of(&self, rule: usize) -> Option<usize> {
+        let scenarios = turns(list(&self.workload["faults"])).enumerate();
+        scenarios.flat_map(|(place, rules)| rules.iter().map(move |_| place)).nth(rule)
+    }
+
+    /// Returns the faults of the scenarios at some places.
+    pub(super) fn needs_of(&self, scenarios: &[usize]) -> Needs {
+        let all = self.rules_by_scenario();
+        let rules = scenarios.iter().filter_map(|place| all.get(*place).copied()).flatten();
+        Needs::of_rules(&self.workload, rules)
+    }
+
+    /// Returns the workload that repeats the life of a cluster, in which so many scenarios began.
     pub(super) fn history(&self, began: usize, seed: u64) -> Value {
         let mut workload = self.workload.clone();
-        if let (Some(duration), Value::Array(rules)) = (self.full_duration, &mut workload["faults"])
+        let scenarios = self.rules_by_scenario();
+        if let Some(duration) = self.full_duration
+            && !scenarios.is_empty()
         {
-            rules.truncate(began.max(1));
+            workload["faults"] =
+                scenarios.into_iter().take(began.max(1)).flatten().cloned().collect();
             workload["duration"] = in_seconds(duration);
             workload["seed"] = seed.into();
         }
@@ -132,9 +155,10 @@ impl Jobs<'_> {
         let subject = self.subject;
         let timing = &self.state.timing;
         // The run ends with its last rule. This limit only has to exceed what that may take.
-        let full = (subject.recovery(timing) + 2 * subject.wait_limit(timing))
-            * (scenarios.len() as u32 + 1);
-        let rules = scenarios.iter().map(Scenario::rule).collect();
+        let each = subject.recovery(timing) + 2 * subject.wait_limit(timing);
+        let storms: Duration = scenarios.iter().map(|scenario| scenario.storm.length()).sum();
+        let full = each * (scenarios.len() as u32 + 1) + storms;
+        let rules = scenarios.iter().flat_map(Scenario::rules).collect();
         let mut workload = subject.with_rules(&setup, rules, timing, full, self.seed);
         if self.expects_failover() && purpose != Purpose::Failover {
             workload = with_progress_limit(workload);

@@ -62,7 +62,9 @@ impl Jobs<'_> {
 
     /// Guesses the seconds of a cluster.
     fn estimate(&self, scenarios: &[Scenario]) -> f64 {
-        self.state.timing.start + scenarios.len() as f64 * self.state.timing.scenario_seconds()
+        let timing = &self.state.timing;
+        let storms = scenarios.iter().map(|it| it.storm.length().as_secs_f64()).sum::<f64>();
+        timing.start + scenarios.len() as f64 * timing.scenario_seconds() + storms
     }
 
     /// Whether scenarios can be written that depend on the failover time.

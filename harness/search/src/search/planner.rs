@@ -18,7 +18,6 @@ use super::observing::observe;
 use super::phase::Phase;
 use super::reporting::status::{Status, StatusDisplay};
 use super::scenarios::catalog;
-use super::scenarios::random::Pool;
 use super::scenarios::scenario::Scenario;
 use super::state::State;
 use super::state::archive::Archive;
@@ -58,8 +57,6 @@ pub(super) struct SearchPlanner<'a> {
     number: u64,
     /// Empty until the baseline has run.
     catalog: Vec<Shuffled>,
-    /// What random combinations are made of.
-    pool: Pool,
     running: BTreeMap<RunPlan, Job>,
     /// How many of the latest runs have failed.
     failures_in_a_row: u32,
@@ -163,7 +160,6 @@ impl<'a> SearchPlanner<'a> {
             first_seed: header.seed.wrapping_add(header.shard.index.wrapping_mul(SEEDS_PER_SHARD)),
             number: state.next_number,
             catalog: Vec::new(),
-            pool: Pool::of(&search.subject),
             running: BTreeMap::new(),
             failures_in_a_row: 0,
             display: StatusDisplay::new(search.shows_progress, state, end),
@@ -205,6 +201,11 @@ impl<'a> SearchPlanner<'a> {
     /// Chooses between learning, confirming and exploring.
     fn most_useful_job(&self) -> Option<Job> {
         let jobs = self.jobs();
+        let chooser = Chooser { jobs: &jobs, catalog: &self.catalog };
+        let scenarios = chooser.choose();
+        if let Some(opening) = scenarios.as_ref().filter(|it| chooser.is_opening(it)) {
+            return Some(exploring_job(&jobs, opening.clone()));
+        }
 
         // Exploring would take all the time. So the other two come first, each within its budget.
         if jobs.is_turn_to_learn()
@@ -215,8 +216,8 @@ impl<'a> SearchPlanner<'a> {
         if let Some(job) = confirming::before_exploring(&jobs) {
             return Some(job);
         }
-        if let Some(job) = self.exploring_job(&jobs) {
-            return Some(job);
+        if let Some(scenarios) = scenarios {
+            return Some(exploring_job(&jobs, scenarios));
         }
 
         // No scenario can start now, so a run out of turn takes nothing away from exploring.
@@ -224,14 +225,6 @@ impl<'a> SearchPlanner<'a> {
             return Some(job);
         }
         confirming::when_idle(&jobs)
-    }
-
-    fn exploring_job(&self, jobs: &Jobs<'_>) -> Option<Job> {
-        let chooser = Chooser { jobs, catalog: &self.catalog, pool: &self.pool };
-        let scenarios = chooser.choose()?;
-        let setup = settings::choose(jobs, &scenarios);
-        let purpose = Purpose::Explore(scenarios[0].family);
-        Some(jobs.of_scenarios(purpose, setup, scenarios))
     }
 
     /// Writes the workload of a job, and counts it as running.
@@ -317,4 +310,9 @@ impl<'a> SearchPlanner<'a> {
         let overtime = now.saturating_duration_since(self.end);
         (self.search.time + overtime).saturating_sub(left).as_secs_f64()
     }
+}
+
+fn exploring_job(jobs: &Jobs<'_>, scenarios: Vec<Scenario>) -> Job {
+    let setup = settings::choose(jobs, &scenarios);
+    jobs.of_scenarios(Purpose::Explore(scenarios[0].family), setup, scenarios)
 }

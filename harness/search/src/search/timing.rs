@@ -60,6 +60,13 @@ impl Timing {
         rounded(factor * seconds.clamp(0.5, 120.0))
     }
 
+    /// Returns the median of the failover times, because one may have been unlucky.
+    pub(super) fn usual_failover(&self) -> Duration {
+        let mut all = Vec::from_iter(self.takeovers());
+        all.sort_by(f64::total_cmp);
+        all.get(all.len() / 2).map_or_else(|| self.t(1.0), |seconds| rounded(*seconds))
+    }
+
     /// Returns a wait that only separates two steps, and so need not grow with a slow failover.
     pub(super) fn moment(&self, factor: f64) -> Duration {
         self.t(factor).min(rounded(factor * MOMENT_MAX))

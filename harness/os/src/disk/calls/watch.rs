@@ -9,6 +9,9 @@ use faultline_spec::workload::{FileEvent, FileOperation, FilePattern};
 /// The operations that are counted. A crash before `open` is one after the previous operation.
 pub const OBSERVED: [FileOperation; 3] =
     [FileOperation::Fsync, FileOperation::Write, FileOperation::Rename];
+/// What Linux appends to the path of an open file that has no name any more. No restart reads such a
+/// file, so its operations are no crash points.
+const UNLINKED: &str = " (deleted)";
 /// The most patterns that are counted between two reports.
 const PATTERNS_MAX: usize = 500;
 
@@ -107,6 +110,7 @@ impl Watch {
         if let Some(counts) = &mut self.counts
             && OBSERVED.contains(&operation)
             && !file.is_empty()
+            && !file.ends_with(UNLINKED)
         {
             let key = (operation, FilePattern::generalizing(file));
             if counts.len() < PATTERNS_MAX || counts.contains_key(&key) {
@@ -139,5 +143,12 @@ mod tests {
         drop(breakpoint);
         assert!(!watch.is_holding());
         assert_eq!(watch.counts.unwrap()[&(fsync, "*.wal".into())], 3);
+    }
+
+    #[test]
+    fn operations_on_a_deleted_file_are_not_counted() {
+        let mut watch = Watch { counts: Some(OperationCounts::new()), ..Watch::default() };
+        watch.note(FileOperation::Write, "1.wal (deleted)");
+        assert_eq!(watch.counts.unwrap(), OperationCounts::new());
     }
 }

@@ -1,38 +1,36 @@
 //! The order in which a search plays its scenarios.
 //!
-//! The cheap families have found most bugs. Each of them has a turn first, and together they get
-//! half of the clusters. A quarter goes to the other families, and a quarter to random
-//! combinations. Within a [`Share`], the families take turns with one cluster each. Within a
-//! family, the scenarios follow their rank. None is repeated before the others of its share have
-//! been played.
+//! A third of the clusters goes to storms. The cheap families have found most other bugs, so each
+//! of them has a turn first, and together they get half. The rest goes to the other families.
+//! Within a [`Share`], the families take turns with one cluster each. Within a family, the
+//! scenarios follow their rank. None is repeated before the others of its share have been played.
 
 use std::collections::BTreeMap;
-
-use faultline_base::random::stream;
+use std::time::Duration;
 
 use crate::search::job::Jobs;
-use crate::search::scenarios::random::{Pool, combination};
-use crate::search::scenarios::scenario::{Family, Rank, Scenario, Writer};
+use crate::search::scenarios::scenario::{Family, Rank, Scenario};
 use crate::search::state::Spent;
 use crate::search::state::record::Purpose;
 
+/// These need nothing that a search learns, so their first turns come even before that.
+const OPENING: [Family; 3] = [Family::Storm, Family::NewCluster, Family::Disk];
 /// The families that come first, in the order of their turns.
-const CHEAP: [Family; 6] = [
+const CHEAP: [Family; 7] = [
     Family::NewCluster,
     Family::Disk,
     Family::Hook,
     Family::CatchUp,
     Family::CrashPoint,
     Family::Hold,
+    Family::CrashStorm,
 ];
 /// The other families of the catalog. Bad links come first, because no cheap family has any.
-const OTHERS: [Family; 8] = [
+const OTHERS: [Family; 6] = [
     Family::Network,
-    Family::Return,
     Family::Rest,
     Family::Crash,
     Family::Commit,
-    Family::Message,
     Family::Repair,
     Family::Response,
 ];
@@ -46,10 +44,6 @@ const LIFE_FRACTION: f64 = 1.0 / 12.0;
 const LIFE_SECONDS_MAX: f64 = 30.0;
 /// But they take at least so many times as long as the start and the final checks.
 const LIFE_OVERHEADS_MIN: f64 = 2.0;
-/// How many random combinations are generated for one cluster at most.
-const COMBINATIONS_MAX: usize = 100;
-/// The chance to play a combination that may only repeat a finding.
-const REPEAT_PROBABILITY: f64 = 0.2;
 
 /// A scenario of this shard, with its random place among those of equal rank.
 pub(crate) type Shuffled = (Scenario, u64);
@@ -57,7 +51,6 @@ pub(crate) type Shuffled = (Scenario, u64);
 pub(crate) struct Chooser<'a> {
     pub(crate) jobs: &'a Jobs<'a>,
     pub(crate) catalog: &'a [Shuffled],
-    pub(crate) pool: &'a Pool,
 }
 
 /// Families that have a fixed part of the clusters together.
@@ -82,11 +75,17 @@ impl Chooser<'_> {
             share.families.sort_by_key(|it| (self.rounds(*it, &open), self.clusters(*it)));
             let mut turns = share.families.into_iter().map(|it| self.scenarios(it, &open));
             if let Some(mut scenarios) = turns.find(|scenarios| !scenarios.is_empty()) {
-                scenarios.sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
+                scenarios.sort_by_key(|scenario| scenario.is_last);
                 return Some(scenarios);
             }
         }
         None
+    }
+
+    /// Whether some scenarios are the first turn of a family that opens the search.
+    pub(crate) fn is_opening(&self, scenarios: &[Scenario]) -> bool {
+        let family = scenarios[0].family;
+        OPENING.contains(&family) && self.clusters(family) == 0
     }
 
     /// The search of a library begins with its lost commits, which have a share of their own. If
@@ -95,11 +94,11 @@ impl Chooser<'_> {
         let subject = self.jobs.subject;
         let setup = subject.default_setup();
         let commits = |parts| Share { families: vec![Family::Commit], parts, comes_first: true };
-        let cheap = Share { families: CHEAP.into(), parts: 2.0, comes_first: true };
+        let cheap = Share { families: CHEAP.into(), parts: 3.0, comes_first: true };
         let mut shares = if subject.has_built_in_store {
-            vec![commits(4.0)]
+            vec![commits(6.0)]
         } else if subject.clients.iter().any(|client| subject.tests_library(&setup, client)) {
-            vec![commits(2.0), cheap]
+            vec![commits(3.0), cheap]
         } else {
             vec![cheap]
         };
@@ -107,7 +106,12 @@ impl Chooser<'_> {
         let mut others = [&OTHERS[..], &CHEAP].concat();
         others.retain(|family| shares.iter().all(|share| !share.families.contains(family)));
         shares.push(Share { families: others, parts: 1.0, comes_first: false });
-        shares.push(Share { families: vec![Family::Random], parts: 1.0, comes_first: false });
+
+        // As in a gate, overlapping faults matter most where a majority can do without a node.
+        let is_replicated = !subject.has_built_in_store && subject.sizes[0].1.voters().len() > 2;
+        let parts = if is_replicated { 2.0 } else { 1.0 };
+        shares
+            .insert(0, Share { families: vec![Family::Storm], parts, comes_first: is_replicated });
         shares
     }
 
@@ -120,7 +124,9 @@ impl Chooser<'_> {
             return 0.0;
         }
         let clusters = 1 + share.families.iter().map(|family| self.clusters(*family)).sum::<u64>();
-        let has_new_scenario = share.families.iter().any(|family| self.rounds(*family, open) == 0);
+        // With another seed, a storm has other faults.
+        let is_new = |family: &Family| *family == Family::Storm || self.rounds(*family, open) == 0;
+        let has_new_scenario = share.families.iter().any(is_new);
         let parts = if has_new_scenario { share.parts } else { share.parts / 2.0 };
         clusters as f64 / parts
     }
@@ -145,11 +151,7 @@ impl Chooser<'_> {
 
     /// Returns how often each open scenario of a family has been tried, at least.
     fn rounds(&self, family: Family, open: &Open<'_>) -> u64 {
-        match open.get(&family) {
-            Some(scenarios) => self.tries(scenarios[0]),
-            None if family == Family::Random => 0,
-            None => u64::MAX,
-        }
+        open.get(&family).map_or(u64::MAX, |scenarios| self.tries(scenarios[0]))
     }
 
     /// Returns how many turns a family has had.
@@ -163,31 +165,16 @@ impl Chooser<'_> {
     fn scenarios(&self, family: Family, open: &Open<'_>) -> Vec<Scenario> {
         let each = self.seconds_each(family);
         // A run that the end interrupts loses all its scenarios, so the last ones keep a margin.
-        let seconds = (self.life() + each / 2.0).min(TIME_LEFT_FRACTION * self.jobs.left);
-        let fitting = (seconds / each) as usize;
+        let seconds_max = TIME_LEFT_FRACTION * self.jobs.left;
+        let fitting = ((self.life() + each / 2.0).min(seconds_max) / each) as usize;
         let count = if family.runs_alone() { 1 } else { fitting.clamp(1, SCENARIOS_MAX) };
 
-        if family == Family::Random {
-            return sharing_cluster(self.combinations(), count);
-        }
         let round = self.rounds(family, open);
         let of_round = open.get(&family).into_iter().flatten().filter(|it| self.tries(it) == round);
-        sharing_cluster(of_round.map(|scenario| (*scenario).clone()), count)
-    }
-
-    /// Generates combinations that can start now.
-    fn combinations(&self) -> impl Iterator<Item = Scenario> {
-        let mut random = stream(self.jobs.seed, "combinations");
-        let count = if self.jobs.knows_timing() { COMBINATIONS_MAX } else { 0 };
-        let state = self.jobs.state;
-        let writers = Writer::all(self.jobs.subject, &state.timing);
-        let points = state.points.as_deref().unwrap_or_default();
-        (0..count).filter_map(move |_| {
-            let scenario = combination(&writers, points, self.pool, &mut random)?;
-            let may_repeat = state.findings.is_triggered_by(&scenario.needs);
-            let is_wanted = !may_repeat || random.chance(REPEAT_PROBABILITY);
-            (is_wanted && self.is_available(&scenario)).then_some(scenario)
-        })
+        let mut scenarios = sharing_cluster(of_round.map(|scenario| (*scenario).clone()), count);
+        let life = Duration::try_from_secs_f64(self.life().min(seconds_max)).unwrap_or_default();
+        scenarios.iter_mut().for_each(|scenario| scenario.storm.lengthen(life));
+        scenarios
     }
 
     /// Returns the seconds that the scenarios of one cluster should take.
@@ -200,12 +187,10 @@ impl Chooser<'_> {
     /// Whether a scenario can start now.
     fn is_available(&self, scenario: &Scenario) -> bool {
         let state = self.jobs.state;
-        let choices = Vec::from_iter(scenario.requirements().choices());
-        // If its cluster never serves, that must be due to its faults.
-        let has_safe_setup = !scenario.is_first || choices.iter().all(|it| state.works(it));
         let can_be_timed = scenario.needs_no_timing() || self.jobs.knows_timing();
-        let is_given_up = choices.iter().any(|choice| state.has_given_up(choice));
-        has_safe_setup && can_be_timed && !is_given_up && !self.jobs.is_running(scenario)
+        let is_given_up = scenario.requirements().choices().any(|it| state.has_given_up(&it));
+        let ends_in_time = scenario.storm.length().as_secs_f64() <= self.jobs.left;
+        can_be_timed && !is_given_up && ends_in_time && !self.jobs.is_running(scenario)
     }
 
     fn tries(&self, scenario: &Scenario) -> u64 {
@@ -213,9 +198,12 @@ impl Chooser<'_> {
     }
 
     /// Estimates how long a scenario of a family takes: at first as long as those of the others.
+    /// Storms do not count, because their length is chosen.
     fn seconds_each(&self, family: Family) -> f64 {
         let state = self.jobs.state;
-        let all = Vec::from_iter(state.spent.values().copied());
+        let is_storm = |purpose: &Purpose| matches!(purpose, Purpose::Explore(it) if it.is_storm());
+        let others = state.spent.iter().filter(|(purpose, _)| !is_storm(purpose));
+        let all = Vec::from_iter(others.map(|(_, spent)| *spent));
         let of_all = mean_seconds(state.timing.scenario_seconds(), &all);
         mean_seconds(of_all, &[state.spent(Purpose::Explore(family))])
     }

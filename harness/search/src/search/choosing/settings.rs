@@ -32,7 +32,7 @@ pub(crate) fn choose(jobs: &Jobs<'_>, scenarios: &[Scenario]) -> Setup {
     let mut setup = first.setup.clone().prepared_for(kinds);
     for (key, values) in alternatives(jobs.subject, scenarios) {
         if !setup.0.contains_key(key) {
-            let value = least_used(jobs, &setup, first, key, values);
+            let value = least_used(jobs, &setup, first.family, key, values);
             setup = setup.with(key, value);
         }
     }
@@ -50,8 +50,7 @@ fn alternatives<'a>(subject: &'a Subject, scenarios: &[Scenario]) -> Vec<(&'a st
         // Frequent snapshots hide the bugs of a long log, and a scenario of the catalog may get
         // only one try. Those that need snapshots have the settings already.
         let offered = values.iter().filter(|value| {
-            let suits = family == Family::Random || !subject.is_only_for_snapshots(key, value);
-            suits && subject.is_installed(key, value)
+            !subject.is_only_for_snapshots(key, value) && subject.is_installed(key, value)
         });
         let values = offered.map(|value| Weighted { value: value.clone(), weight: 1.0 });
         alternatives.push((key.as_str(), values.collect()));
@@ -91,18 +90,18 @@ fn weight(client: &Client, family: Family) -> f64 {
 fn least_used(
     jobs: &Jobs<'_>,
     setup: &Setup,
-    first: &Scenario,
+    family: Family,
     key: &str,
     mut values: Vec<Weighted>,
 ) -> Value {
     let default = values[0].value.clone();
-    let may_be_new = !first.is_first && setup.choices().all(|choice| jobs.state.works(&choice));
+    let may_be_new = setup.choices().all(|choice| jobs.state.works(&choice));
 
     // The seed breaks ties.
     stream(jobs.seed, key).shuffle(&mut values);
     let mut allowed = Vec::new();
     for Weighted { value, weight } in values {
-        if let Some(count) = use_count(jobs, first.family, key, &value, may_be_new) {
+        if let Some(count) = use_count(jobs, family, key, &value, may_be_new) {
             allowed.push((count as f64 / weight, value));
         }
     }

@@ -3,6 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use checker::analysis::Judgement;
+use checker::history::History;
+use checker::nemesis::Note;
+use checker::run_checks::nodes_alive;
+use checker::verdict::Verdict;
+use checker_timeline::symptoms::Processes;
 use faultline_base::run_directory::logs::{self, LineTimes};
 use faultline_base::sanitize;
 use faultline_os::crash::CrashMessage;
@@ -42,6 +48,21 @@ pub(crate) struct Explained<'a> {
     /// They may give up with any error. But an assertion fails only in a state that its author
     /// thought impossible.
     pub(crate) with_broken_disks: BTreeSet<&'a str>,
+}
+
+/// Returns the nodes whose crash is a violation of `nodes-alive`.
+pub(crate) fn crashed_nodes<'a>(history: &'a History, verdict: &Judgement) -> BTreeSet<&'a str> {
+    let check = verdict.check(nodes_alive::NAME).filter(|it| it.verdict == Verdict::Invalid);
+    let Some(check) = check else { return BTreeSet::new() };
+    let processes = Processes::of(history);
+    let died = Note::NodeDied.lines(history).filter_map(|event| event.node.as_deref());
+    let failed_starts = processes.failed_starts(history).map(|start| start.symptom.node);
+    // A disk fault explains most of the exits that it meets, but no segmentation fault.
+    let gave_up = processes.gave_up(history).filter(|exit| {
+        let time = exit.evidence.ended_ns().unwrap_or(exit.time);
+        check.violations.iter().any(|violation| violation.time == Some(time))
+    });
+    died.chain(failed_starts).chain(gave_up.map(|exit| exit.node)).collect()
 }
 
 /// Returns the crash messages of a run that nothing explains.
@@ -84,6 +105,9 @@ fn is_expected(message: &CrashMessage) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use checker::report::{CheckReport, Violation, fingerprint};
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -107,5 +131,24 @@ mod tests {
         let found = crash_messages(run.path(), &explained);
         let groups = Vec::from_iter(found.iter().map(|it| &it.group));
         assert_eq!(groups, ["Assertion failed entry", "panic index out of range"]);
+    }
+
+    #[test]
+    fn crash_under_a_disk_fault_explains_its_messages_only_if_it_is_a_violation() {
+        let nodes = json!([
+            { "node": "n1", "status": "signal: 11 (SIGSEGV)", "ended_ns": 5 },
+            { "node": "n2", "status": "exit status: 1", "ended_ns": 6 },
+        ]);
+        let line = json!({
+            "process": "nemesis", "type": "info", "f": "stop-disk", "time": 9,
+            "fault": "f1", "stage": "end", "value": { "nodes": nodes },
+        });
+        let file = tempfile::Builder::new().suffix(".jsonl").tempfile().unwrap();
+        std::fs::write(&file, format!("{line}\n")).unwrap();
+        let history = History::read(file.path()).unwrap();
+
+        let crash = Violation::new(fingerprint!("crash"), "n1 crashed".into(), Vec::new()).at(5);
+        let check = CheckReport::invalid(nodes_alive::NAME, "n1 crashed", vec![crash]);
+        assert_eq!(crashed_nodes(&history, &Judgement::of_checks(vec![check])), ["n1"].into());
     }
 }

@@ -23,16 +23,14 @@ use checker::run_checks::{
 };
 use checker::verdict::{FaultReport, Verdict};
 use checker_timeline::outages::Gaps;
-use checker_timeline::symptoms::Processes;
 use faultline_base::recorder::STALLED;
 use serde_json::Value;
 
 use self::log_lines::Explained;
 use self::sightings::{believed_status, sightings, withheld};
 use super::job::Job;
-use super::needs::Needs;
 use super::scenarios::crash_points;
-use super::scenarios::scenario::Scenario;
+use super::scenarios::scenario::{Family, Scenario};
 use super::state::record::{Outcome, Played, Purpose, Record, Sighting, UnknownCause};
 use super::state::stalls::{Certainty, Stall};
 use super::timing::{MissedFailover, Timing};
@@ -47,7 +45,7 @@ struct Observed<'a> {
     directory: &'a Path,
     run_verdict: &'a Judgement,
     history: History,
-    /// The time of each rule with `after` that began, until the next one does.
+    /// The time of each scenario that began, until the next one does.
     spans: Vec<Range<u64>>,
     /// Whether the end of the search cut it short.
     was_interrupted: bool,
@@ -95,7 +93,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
             job,
             directory,
             run_verdict,
-            spans: spans(&history),
+            spans: spans(job, &history),
             history,
             was_interrupted: run.was_interrupted,
             stall: OnceCell::new(),
@@ -133,10 +131,11 @@ fn never_began(scenario: &Scenario) -> Played {
     Played { name, needs, missed: Some("its cluster never served".into()), ..Played::default() }
 }
 
-/// Returns the time from the start of each rule to that of the next, or to the final reads.
-fn spans(history: &History) -> Vec<Range<u64>> {
-    let started = Note::RuleStarted.lines(history);
-    let starts: Vec<_> = started.map(|event| event.time).collect();
+/// Returns the time from the start of each scenario to that of the next, or to the final reads.
+fn spans(job: &Job, history: &History) -> Vec<Range<u64>> {
+    let mut started = Vec::from_iter(Note::RuleStarted.lines(history));
+    started.dedup_by_key(|event| scenario_of(job, event));
+    let starts: Vec<_> = started.iter().map(|event| event.time).collect();
     let last = history.phase("final-reads").or_else(|| history.phase("end"));
     let ends = starts.iter().skip(1).copied().chain([last.map_or(u64::MAX, |event| event.time)]);
     starts.iter().zip(ends).map(|(start, end)| *start..end).collect()
@@ -248,12 +247,7 @@ impl Observed<'_> {
     }
 
     fn explained_crashes(&self) -> Explained<'_> {
-        let mut crashed = BTreeSet::new();
-        if self.is_violated(nodes_alive::NAME) {
-            let processes = Processes::of(&self.history);
-            crashed.extend(self.lines(Note::NodeDied).filter_map(|event| event.node.as_deref()));
-            crashed.extend(processes.failed_starts(&self.history).map(|it| it.symptom.node));
-        }
+        let crashed = log_lines::crashed_nodes(&self.history, self.run_verdict);
         Explained { crashed, with_broken_disks: self.with_broken_disks() }
     }
 
@@ -379,7 +373,7 @@ impl Observed<'_> {
     fn measure_failover(&self, timing: &mut Timing) {
         for event in self.lines(Note::Waited) {
             let wait = FaultLine::of(event);
-            let scenario = self.job.scenarios.get(rule_of(event));
+            let scenario = scenario_of(self.job, event).and_then(|it| self.job.scenarios.get(it));
             let Some(fault) = scenario.and_then(|it| it.needs.kinds().next()) else { continue };
             let waited = wait.waited_ns().unwrap_or_default();
             if wait.missed().is_none() {
@@ -421,24 +415,27 @@ impl Observed<'_> {
     fn played(&self, took: f64) -> Vec<Played> {
         let scenarios = self.job.scenarios.iter();
         let played =
-            scenarios.zip(&self.spans).enumerate().map(|(rule, (scenario, span))| Played {
+            scenarios.zip(&self.spans).enumerate().map(|(place, (scenario, span))| Played {
                 seconds: seconds(span.end - span.start).min(took),
-                missed: self.missed(rule, &scenario.needs),
+                missed: self.missed(place, scenario),
                 ..never_began(scenario)
             });
         played.collect()
     }
 
-    /// Returns why a fault of a rule had no effect, if one had none.
-    fn missed(&self, rule: usize, needs: &Needs) -> Option<String> {
-        let faults = self.faults_of(&[rule]);
+    /// Returns why a fault of the scenario at this place had no effect, if one had none.
+    fn missed(&self, place: usize, scenario: &Scenario) -> Option<String> {
+        if scenario.family == Family::CrashStorm && !self.has_reached_crash_point() {
+            return Some("no node executed any of its file operations".into());
+        }
+        let faults = self.faults_of(&[place]);
         let faults = || faults.iter();
         // A crash within a hook makes the hook fail.
-        let is_cut_short = |kind: &str| kind == "hook" && needs.has_crash_point();
+        let is_cut_short = |kind: &str| kind == "hook" && scenario.needs.has_crash_point();
         // A reset may come before the connections of the last one are back, and clients may not
-        // get as far as the nth request.
+        // get as far as the nth request. In a storm, another fault may have taken the target.
         let had_other_hit = |kind: &str| {
-            ["connections", "responses"].contains(&kind)
+            (scenario.family.is_storm() || ["connections", "responses"].contains(&kind))
                 && faults().any(|it| it.kind == kind && it.effective)
         };
         let is_tolerated = |kind: &str| is_cut_short(kind) || had_other_hit(kind);
@@ -447,18 +444,26 @@ impl Observed<'_> {
         Some(format!("{}: {}", fault.kind, fault.effect))
     }
 
-    fn faults_of(&self, rules: &[usize]) -> Vec<&FaultReport> {
-        let lines = self.history.nemesis().iter().filter(|event| rules.contains(&rule_of(event)));
+    fn has_reached_crash_point(&self) -> bool {
+        let mut waits = self.lines(Note::Waited).map(FaultLine::of);
+        waits.any(|wait| wait.event()["file"].is_object() && wait.missed().is_none())
+    }
+
+    /// Returns the faults of the scenarios at some places.
+    fn faults_of(&self, scenarios: &[usize]) -> Vec<&FaultReport> {
+        let lines = self.history.nemesis().iter();
+        let lines = lines
+            .filter(|it| scenario_of(self.job, it).is_some_and(|own| scenarios.contains(&own)));
         let ids: BTreeSet<_> = lines.filter_map(|event| event.fault.as_ref()).collect();
         self.run_verdict.faults.iter().filter(|fault| ids.contains(&fault.id)).collect()
     }
 
-    /// Returns the kinds of fault that some rules have planned, but not injected. A finding that a
-    /// repetition shows has the faults of all its rules.
-    fn never_began(&self, rules: &[usize]) -> BTreeSet<String> {
+    /// Returns the kinds of fault that some scenarios have planned, but not injected. A finding
+    /// that a repetition shows has the faults of all its rules.
+    fn never_began(&self, scenarios: &[usize]) -> BTreeSet<String> {
         let faults = match self.job.purpose {
             Purpose::Confirm => self.run_verdict.faults.iter().collect(),
-            _ => self.faults_of(rules),
+            _ => self.faults_of(scenarios),
         };
         let has_begun =
             |kind: &String| faults.iter().any(|it| it.kind == *kind && it.began.is_some());
@@ -478,8 +483,12 @@ fn has_only_injected_status(check: &CheckReport) -> bool {
     !believed.is_empty() && check.fingerprints().iter().all(|it| believed.contains(it))
 }
 
-/// Returns the rule of a nemesis line, counted from 0. A line without a rule gives `usize::MAX`,
-/// which matches none.
-fn rule_of(event: &Event) -> usize {
-    (FaultLine::of(event).rule().unwrap_or_default() as usize).wrapping_sub(1)
+/// Returns the rule of a nemesis line, counted from 0.
+fn rule_of(event: &Event) -> Option<usize> {
+    (FaultLine::of(event).rule()? as usize).checked_sub(1)
+}
+
+/// Returns the place of the scenario to which a nemesis line belongs.
+fn scenario_of(job: &Job, event: &Event) -> Option<usize> {
+    job.scenario_of(rule_of(event)?)
 }

@@ -10,13 +10,11 @@ use checker::run_checks::{convergence, progress, recovery};
 use checker::verdict::Verdict;
 
 use crate::search::job::Job;
-use crate::search::needs::Needs;
 use crate::search::state::data_loss::{DATA_LOSS, STALE_READ, first_loss};
 use crate::search::state::record::{Sighting, Suspicion, UnknownCause};
-use crate::shrink::list;
 
 /// Returns the violations, one for each fingerprint and set of faults. `spans` has the time of each
-/// rule that began.
+/// scenario that began.
 pub(crate) fn sightings(
     job: &Job,
     run_verdict: &Judgement,
@@ -101,7 +99,7 @@ pub(crate) fn withheld(check: &CheckReport, is_users_limit: bool) -> Option<Stri
     Some(format!("{}: {}: {}", UnknownCause::PossibleViolation.name(), check.name, check.detail))
 }
 
-/// Builds a sighting that suspects the rules that were active at that time, or else all that began.
+/// Builds a sighting that suspects the scenarios that were active then, or else all that began.
 fn attributed(
     job: &Job,
     fingerprint: String,
@@ -109,16 +107,15 @@ fn attributed(
     time: Option<Range<u64>>,
     spans: &[Range<u64>],
 ) -> Sighting {
-    let all = list(&job.workload["faults"]);
     let overlaps = |span: &Range<u64>| {
         time.as_ref().is_some_and(|time| span.start <= time.end && time.start < span.end)
     };
     let mut rules = Vec::from_iter((0..spans.len()).filter(|rule| overlaps(&spans[*rule])));
     if rules.is_empty() {
-        let count = if spans.is_empty() { all.len() } else { spans.len() };
+        let count = if spans.is_empty() { job.rules_by_scenario().len() } else { spans.len() };
         rules = (0..count).collect();
     }
-    let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
+    let needs = job.needs_of(&rules);
     Sighting { fingerprint, summary, rules, needs, ..Sighting::default() }
 }
 

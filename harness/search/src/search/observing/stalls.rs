@@ -1,10 +1,11 @@
 //! Finds the stall of a run, and decides of which kind it is and how much it proves.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker::history::{Event, Stage};
 use checker::nemesis::{FaultLine, Note};
+use checker::report::message::masked;
 use checker::report::{CheckReport, Outage, Violation, Warning, WarningKind};
 use checker::run_checks::commands::{End, Execution};
 use checker::run_checks::exemptions::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};
@@ -17,10 +18,8 @@ use serde::Deserialize;
 
 use super::waits::Wait;
 use super::{Observed, seconds};
-use crate::search::needs::Needs;
 use crate::search::state::record::{Purpose, Sighting};
 use crate::search::state::stalls::{Certainty, Observation, Stall, has_full_recovery_time};
-use crate::shrink::list;
 
 /// A stall in one run.
 pub(super) struct Stalled {
@@ -28,8 +27,8 @@ pub(super) struct Stalled {
     certainty: Certainty,
     summary: String,
     explanation: Vec<String>,
-    /// The rule of the wait that showed it, unless that came after the last rule.
-    rule: Option<usize>,
+    /// The scenario of the wait that showed it, unless that came after the last one.
+    scenario: Option<usize>,
     /// The outage, if it is one.
     outage: Option<Outage>,
 }
@@ -37,7 +36,7 @@ pub(super) struct Stalled {
 impl Stalled {
     pub(super) fn new(kind: Stall, certainty: Certainty, summary: impl Into<String>) -> Self {
         let summary = summary.into();
-        Self { kind, certainty, summary, explanation: Vec::new(), rule: None, outage: None }
+        Self { kind, certainty, summary, explanation: Vec::new(), scenario: None, outage: None }
     }
 
     fn of_violation(kind: Stall, violation: &Violation) -> Self {
@@ -96,22 +95,32 @@ impl Observed<'_> {
         Some(self.sighting_of(stalled))
     }
 
-    /// Attributes a stall to the rule of its first failure, or else to the one in which it showed.
+    /// Attributes a stall to the scenario of its first failure, or else to the one in which it showed.
     fn sighting_of(&self, stalled: Stalled) -> Sighting {
-        let Stalled { mut kind, certainty, mut summary, explanation, rule, outage } = stalled;
+        let Stalled { mut kind, certainty, mut summary, explanation, scenario, outage } = stalled;
         let workload = &self.job.workload;
-        let all = list(&self.job.workload["faults"]);
-        let rule_at = |time| self.spans.iter().position(|span| span.contains(&time));
-        let of_first_failure = outage.as_ref().and_then(|outage| rule_at(outage.began));
-        let rule = of_first_failure.or(rule).or_else(|| self.spans.len().checked_sub(1));
-        let rules = Vec::from_iter(rule.map_or(0..all.len(), |rule| rule..rule + 1));
+        let place_at = |time| self.spans.iter().position(|span| span.contains(&time));
+        let of_first_failure = outage.as_ref().and_then(|outage| place_at(outage.began));
+        let place = of_first_failure.or(scenario).or_else(|| self.spans.len().checked_sub(1));
+        let all = 0..self.job.rules_by_scenario().len();
+        let rules = Vec::from_iter(place.map_or(all, |place| place..place + 1));
 
         if self.may_stay_broken(kind, outage.as_ref()) {
             kind = Stall::Other;
         }
-        if let Some((rule, scenario)) = rule.and_then(|it| Some((it, self.job.scenarios.get(it)?)))
+        let mut signature = outage.map(|outage| outage.signature).unwrap_or_default();
+        if matches!(kind, Stall::Other | Stall::Degraded)
+            && signature.is_empty()
+            && let Some(((node, error), count)) = self.commonest_error_since_heal()
         {
-            let earlier = counted(rule, "earlier scenario");
+            summary += &format!("; the commonest error was `{error}` from {node} ({count} times)");
+            // The fingerprint of a finding never changes, so only a suspicion is told apart by it.
+            signature.errors.extend((kind == Stall::Other).then_some(error));
+        }
+        if let Some(place) = place
+            && let Some(scenario) = self.job.scenarios.get(place)
+        {
+            let earlier = counted(place, "earlier scenario");
             summary += &format!("; in `{}`, after {earlier}", scenario.name);
         }
         // A shortened wait is only a reason to repeat it.
@@ -122,13 +131,26 @@ impl Observed<'_> {
             fingerprint: kind.fingerprint().into(),
             summary,
             explanation,
-            signature: outage.map(|outage| outage.signature).unwrap_or_default(),
+            signature,
             is_timeout: true,
             observation: if kind.is_decisive() { observation } else { Observation::default() },
-            needs: Needs::of_rules(workload, rules.iter().filter_map(|rule| all.get(*rule))),
+            needs: self.job.needs_of(&rules),
             rules,
             ..Sighting::default()
         }
+    }
+
+    /// Returns which node gave which error most often after the last fault, and how often.
+    fn commonest_error_since_heal(&self) -> Option<((&str, String), u64)> {
+        let injected = self.run_verdict.faults.iter().filter(|fault| fault.began.is_some());
+        let healed = injected.filter_map(|fault| fault.ended).max().unwrap_or_default();
+        let mut counts = BTreeMap::<_, u64>::new();
+        for operation in self.history.views().filter(|it| it.invoked_time() >= healed) {
+            if let Some((node, error)) = operation.last_node().zip(operation.error()) {
+                *counts.entry((node, masked(error))).or_default() += 1;
+            }
+        }
+        counts.into_iter().max_by_key(|(_, count)| *count)
     }
 
     /// Explains an outage that violates no check, as a check would have.
@@ -206,7 +228,7 @@ impl Observed<'_> {
                 }
             };
             let summary = format!("{}; {}", stalled.summary, self.return_after(&wait));
-            Some(Stalled { summary, rule: Some(wait.rule), ..stalled })
+            Some(Stalled { summary, scenario: Some(wait.scenario), ..stalled })
         });
         outages.max_by_key(|it| it.certainty)
     }
@@ -343,8 +365,7 @@ impl Observed<'_> {
             return true;
         }
         // A node may refuse to serve from corrupt files.
-        let last_rule = list(&workload["faults"]).get(self.spans.len().wrapping_sub(1));
-        if Needs::of_rules(workload, last_rule).has("damage") {
+        if self.job.needs_of(self.spans.len().checked_sub(1).as_slice()).has("damage") {
             return true;
         }
         // After a disk error, a node may stop serving until it is restarted.

@@ -9,18 +9,20 @@ use checker_timeline::outages::{Gap, Selection, Success, Timeline};
 use serde_json::Value;
 
 use super::{Observed, rule_of};
+use crate::search::job::Job;
 
 /// A wait for writes or for a node.
 pub(super) struct Wait<'a> {
     pub(super) line: FaultLine<&'a Value>,
     pub(super) time: Range<u64>,
-    /// The last rule that had begun, counted from 0, and whether its faults had all healed.
-    pub(super) rule: usize,
+    /// The place of the last scenario that had begun.
+    pub(super) scenario: usize,
+    /// Whether the faults of its last rule had all healed.
     pub(super) is_after_rule: bool,
 }
 
 impl<'a> Wait<'a> {
-    fn of(event: &'a Event) -> Option<Self> {
+    fn of(job: &Job, event: &'a Event) -> Option<Self> {
         let line = FaultLine::of(event);
         let is_after_rule = !Note::Waited.is(event);
         let is_for_cluster = if is_after_rule {
@@ -31,8 +33,8 @@ impl<'a> Wait<'a> {
             ["served", "ready"].iter().any(|key| !line.event()[key].is_null())
         };
         let time = event.time.saturating_sub(line.waited_ns()?)..event.time;
-        let rule = rule_of(event).checked_sub(is_after_rule.into())?;
-        is_for_cluster.then_some(Self { line, time, rule, is_after_rule })
+        let scenario = job.scenario_of(rule_of(event)?.checked_sub(is_after_rule.into())?)?;
+        is_for_cluster.then_some(Self { line, time, scenario, is_after_rule })
     }
 
     pub(super) fn has_run_out(&self) -> bool {
@@ -50,7 +52,7 @@ impl<'a> Wait<'a> {
 
 impl Observed<'_> {
     pub(super) fn waits(&self) -> impl Iterator<Item = Wait<'_>> {
-        let all = self.history.nemesis().iter().filter_map(Wait::of);
+        let all = self.history.nemesis().iter().filter_map(|event| Wait::of(self.job, event));
         all.filter(|wait| wait.has_run_out() || self.is_long(&wait.time))
     }
 

@@ -1,15 +1,20 @@
 //! Gives violations with one cause one title, and puts the worst first.
 //!
-//! A crash or an outage is grouped by its signature. Everything else is grouped by the mildest kind
-//! of fault that showed it.
+//! A crash or an outage is grouped by its signature. A violation that was only ever seen together
+//! with another is a variant of that one. Everything else is grouped by the mildest kind of fault
+//! that showed it, unless nothing else connects two violations.
+
+use std::collections::BTreeSet;
 
 use checker::report::{check_of, is_outage, status_only, without_signature};
 use checker::run_checks::{commands, invariants, node_logs, nodes_alive, state_digests};
 
 use crate::known::Known;
 use crate::search::needs::Harshness;
+use crate::search::state::circumstances::Circumstances;
 use crate::search::state::data_loss::DATA_LOSS;
 use crate::search::state::findings::{Findings, Group};
+use crate::search::state::stalls::Stall;
 
 /// Returns the groups for a reader: first those that need no fault, and then those that lose data.
 pub(crate) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
@@ -36,16 +41,53 @@ pub(crate) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
         }
     }
 
-    // The remaining groups stay separate, but those with one cause get the same title.
+    give_titles(&mut groups, findings.groups(), known);
+    groups
+}
+
+/// Gives the groups with one cause the same title. They stay separate, as variants.
+fn give_titles(groups: &mut [Group], all: &[Group], known: &Known) {
+    let (mut variants, mut leading) = (Vec::new(), Vec::<usize>::new());
     for place in 0..groups.len() {
+        let accompanied = |other: &usize| {
+            let is_mutual = accompanies(&groups[*other], &groups[place], all, known);
+            accompanies(&groups[place], &groups[*other], all, known)
+                && (!is_mutual || *other < place)
+        };
+        match (0..groups.len()).find(accompanied) {
+            Some(host) => variants.push((place, host)),
+            None => leading.push(place),
+        }
+    }
+
+    for (count, &place) in leading.iter().enumerate() {
         let group = &groups[place];
-        let mut earlier = groups[..place].iter().filter(|it| are_alike(it, group, known));
-        if let Some(first) = earlier.find(|it| have_one_cause(it, group, findings.groups(), known))
-        {
+        let earlier = leading[..count].iter().map(|it| &groups[*it]);
+        let mut alike = earlier.filter(|it| are_alike(it, group, known));
+        if let Some(first) = alike.find(|it| have_one_cause(it, group, all, known)) {
             groups[place].title = first.title.clone();
         }
     }
-    groups
+
+    for &(place, mut host) in &variants {
+        while let Some((_, further)) = variants.iter().find(|(it, _)| *it == host) {
+            host = *further;
+        }
+        groups[place].title = groups[host].title.clone();
+    }
+}
+
+/// Whether a violation was only ever seen in runs that had another. One that needs no fault is in
+/// every run, and so explains nothing. A loss of data keeps its title, which programs look for.
+fn accompanies(group: &Group, host: &Group, all: &[Group], known: &Known) -> bool {
+    let is_anomaly = |it: &Group| matches!(cause(it, all, known), Cause::Fault(_));
+    group.fingerprint != host.fingerprint
+        && host.needs.has_fault()
+        && (loses_data(host) || !loses_data(group))
+        && are_alike(group, host, known)
+        && is_anomaly(group)
+        && is_anomaly(host)
+        && Sightings::of(group, all).seen.is_only_seen_with(&Sightings::of(host, all).seen)
 }
 
 /// Whether two groups count the same for the exit code. A new bug must not get a known one's title.
@@ -70,8 +112,11 @@ fn is_repetition(first: &Group, other: &Group) -> bool {
     if first.is_reproduced() || other.is_reproduced() || is_kept_outage {
         return false;
     }
+    // A stall that breaks no guarantee is never minimized, so its faults say little.
+    let has_like_faults =
+        first.needs.losses() == other.needs.losses() || other.stall() == Some(Stall::Other);
     has_fingerprint(first, &other.fingerprint)
-        && first.needs.losses() == other.needs.losses()
+        && has_like_faults
         && first.observation == other.observation
         && first.signature.text() == other.signature.text()
 }
@@ -99,7 +144,7 @@ fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
 /// Merges a group into another: as more occurrences of its fingerprint, or as a further symptom.
 fn absorb(first: &mut Group, other: Group) {
     if has_fingerprint(first, &other.fingerprint) {
-        first.count += other.count;
+        first.add_occurrences(other.count, &other.circumstances);
         let next = first.next.take().into_iter().chain(other.next);
         first.next = next.min_by_key(|(stage, _)| *stage);
     } else {
@@ -112,7 +157,41 @@ fn have_one_cause(one: &Group, other: &Group, all: &[Group], known: &Known) -> b
         (Cause::Outage, Cause::Outage) => {
             one.fingerprint == other.fingerprint && one.signature.agrees_with(&other.signature)
         }
+        (Cause::Fault(own), Cause::Fault(others)) => {
+            own == others && Sightings::of(one, all).may_share_cause(&Sightings::of(other, all))
+        }
         (one, other) => one == other,
+    }
+}
+
+/// All that was seen of one fingerprint.
+struct Sightings<'a> {
+    seen: Circumstances,
+    /// The kinds of fault that it was seen with, or that it needs.
+    faults: BTreeSet<&'a str>,
+}
+
+impl<'a> Sightings<'a> {
+    fn of(group: &Group, all: &'a [Group]) -> Self {
+        let mut sightings = Self { seen: Circumstances::default(), faults: BTreeSet::new() };
+        for same in all.iter().filter(|it| it.fingerprint == group.fingerprint) {
+            sightings.seen.add(&same.circumstances);
+            // However a node was stopped, it has to read its files again.
+            sightings.faults.extend(same.needs.kinds().map(|kind| match kind {
+                "terminate" | "restart" => "kill",
+                kind => kind,
+            }));
+        }
+        sightings
+    }
+
+    /// Whether two violations were in one run, or else under the same settings and a common fault.
+    fn may_share_cause(&self, other: &Self) -> bool {
+        let has_own_setting =
+            self.seen.has_own_setting(&other.seen) || other.seen.has_own_setting(&self.seen);
+        let has_common_fault =
+            self.faults == other.faults || !self.faults.is_disjoint(&other.faults);
+        self.seen.shares_run_with(&other.seen) || has_common_fault && !has_own_setting
     }
 }
 

@@ -4,7 +4,6 @@ use faultline_spec::workload::RequestKind;
 
 use crate::search::scenarios::catalog;
 use crate::search::scenarios::crash_points::{never_syncs, tour};
-use crate::search::scenarios::random;
 use crate::search::scenarios::scenario::{ABSENCES, Writer};
 use crate::search::state::State;
 use crate::search::subject::Subject;
@@ -126,13 +125,11 @@ fn skipped_faults(writer: &Writer<'_>, state: &State) -> Vec<String> {
     let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);
     let why =
         if writer.voters() == 1 { "it has one voter" } else { "its links do not support them" };
-    for kind in ["packets", "connections"] {
+    let not_for_it = "they do not apply to its nodes or clients";
+    for (kind, why) in [("packets", why), ("connections", why), ("clock", not_for_it)] {
         if subject.allows(kind) && !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
             all.push((kind, why));
         }
-    }
-    if subject.allows("clock") && !random::can_skew_clocks(writer) {
-        all.push(("clock", "they do not apply to its nodes or clients"));
     }
     if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
         all.push(("responses", "no request over TCP was seen between two hosts"));

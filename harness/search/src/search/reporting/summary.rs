@@ -21,7 +21,7 @@ use crate::search::state::record::{FORMAT, Purpose};
 use crate::search::state::stalls::Certainty;
 use crate::search::state::{State, Tally};
 use crate::search::subject::setup::{FAULTS, file_text, merge};
-use crate::shrink::Rate;
+use crate::shrink::{Rate, is_storm};
 use crate::upgrade;
 
 /// The most scenarios that are listed as not reached.
@@ -242,8 +242,9 @@ fn is_zero(count: &u64) -> bool {
 }
 
 fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
-    // A run that verifies a fix must not pass because a fault was skipped.
-    if group.is_shrunk && group.workload["faults"][0]["after"].is_string() {
+    // A run that verifies a fix must not pass because a fault was skipped. In a storm, some are.
+    let first_rule = &group.workload["faults"][0];
+    if group.is_shrunk && first_rule["after"].is_string() && !is_storm(first_rule) {
         merge(&mut group.workload, &json!({ "expect": { "faults": null } }));
     }
     let needs = if group.is_shrunk {

@@ -6,6 +6,7 @@ use faultline_spec::workload::{Layout, REST, duration_words};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::storm::Storm;
 use crate::search::needs::Needs;
 use crate::search::subject::Subject;
 use crate::search::subject::setup::{NODES, Setup};
@@ -26,10 +27,11 @@ const MANY_WRITES: u32 = 100;
 const MANY_WRITES_TIME: Duration = Duration::from_secs(10);
 
 /// Scenarios that are alike, and share clusters. Reports list them in this order. Only stored
-/// searches have `Clock`, `Swarm` and `OtherSize`.
+/// searches have `Return`, `Random`, `Clock`, `Swarm`, `Message` and `OtherSize`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Family {
+    Storm,
     Commit,
     Response,
     Return,
@@ -41,6 +43,7 @@ pub(crate) enum Family {
     Disk,
     Hook,
     CrashPoint,
+    CrashStorm,
     Hold,
     Network,
     Clock,
@@ -54,6 +57,7 @@ impl Family {
     /// Returns its name in reports.
     pub(crate) fn label(self) -> &'static str {
         match self {
+            Self::Storm => "storms",
             Self::Commit => "lost commits",
             Self::Response => "lost responses",
             Self::Return => "returns",
@@ -65,6 +69,7 @@ impl Family {
             Self::Disk => "disks",
             Self::Hook => "hooks",
             Self::CrashPoint => "crash points",
+            Self::CrashStorm => "storms at crash points",
             Self::Hold => "held file operations",
             Self::Network => "network",
             Self::Clock => "clocks",
@@ -78,13 +83,17 @@ impl Family {
     /// Whether its scenarios need small limits for snapshots. Those that aim at file operations do,
     /// because the operations were observed with these limits.
     fn needs_snapshots(self) -> bool {
-        matches!(self, Self::CatchUp | Self::CrashPoint | Self::Hold)
+        self.is_storm() || matches!(self, Self::CatchUp | Self::CrashPoint | Self::Hold)
     }
 
-    /// Whether each scenario needs its own cluster, because it changes one permanently or needs a
-    /// new one.
+    pub(crate) fn is_storm(self) -> bool {
+        matches!(self, Self::Storm | Self::CrashStorm)
+    }
+
+    /// Whether each scenario needs its own cluster, because it changes one permanently, needs a new
+    /// one, or fills its whole life.
     pub(crate) fn runs_alone(self) -> bool {
-        matches!(self, Self::NewCluster | Self::Repair)
+        self.is_storm() || matches!(self, Self::NewCluster | Self::Repair)
     }
 }
 
@@ -98,8 +107,8 @@ pub(crate) struct Scenario {
     pub(crate) rank: Rank,
     /// Whether it may leave a correct node broken, so that nothing can follow it on its cluster.
     pub(crate) is_last: bool,
-    /// Whether it begins before the first operation of its cluster.
-    pub(crate) is_first: bool,
+    /// The storm that comes before its steps. Most scenarios have an empty one.
+    pub(crate) storm: Storm,
     pub(crate) steps: Vec<Value>,
     pub(crate) needs: Needs,
 }
@@ -132,6 +141,8 @@ impl Scenario {
         let requires_writes = |step: &Value| step["on"]["served"]["without"].is_string();
         match self.family {
             Family::NewCluster | Family::Commit => true,
+            // The first storm takes its pace from the start of the cluster.
+            Family::Storm => self.rank.round == 0,
             Family::Crash | Family::Rest | Family::Disk | Family::Hook => {
                 !self.steps.iter().any(requires_writes)
             }
@@ -149,11 +160,12 @@ impl Scenario {
         self.steps.iter().any(|step| step["name"]["victim"] == "leader")
     }
 
-    /// Adds up its steps that have a length. No shorter `duration` is valid.
+    /// Adds up its storm and its steps that have a length. No shorter `duration` is valid.
     pub(crate) fn length_max(&self) -> Duration {
         let lengths =
             self.steps.iter().flat_map(|step| ["for", "wait", REST].map(|key| &step[key]));
-        lengths.filter_map(|length| humantime::parse_duration(length.as_str()?).ok()).sum()
+        let lengths = lengths.filter_map(|length| humantime::parse_duration(length.as_str()?).ok());
+        self.storm.length() + lengths.sum::<Duration>()
     }
 
     /// Returns all choices that its cluster must have.
@@ -164,22 +176,20 @@ impl Scenario {
     /// Whether two scenarios can run on one cluster. Both or neither must cut the power, because a
     /// loss that shows only in the final reads would be blamed on that.
     pub(crate) fn can_share_cluster(&self, other: &Self) -> bool {
-        let needs_whole_cluster = |it: &Self| it.is_first && it.is_last;
-        if needs_whole_cluster(self) || needs_whole_cluster(other) {
-            return false;
-        }
-        let both_are_first = self.is_first && other.is_first;
-        let both_are_last = self.is_last && other.is_last;
-        if both_are_first || both_are_last {
-            return false;
-        }
-
         let agree_on_power_loss = self.needs.has("power_loss") == other.needs.has("power_loss");
-        self.name != other.name && self.setup == other.setup && agree_on_power_loss
+        let both_are_last = self.is_last && other.is_last;
+        self.name != other.name
+            && self.setup == other.setup
+            && agree_on_power_loss
+            && !both_are_last
     }
 
-    pub(crate) fn rule(&self) -> Value {
-        json!({ "after": if self.is_first { "start" } else { "recovery" }, "sequence": self.steps })
+    pub(crate) fn rules(&self) -> Vec<Value> {
+        let mut rules = self.storm.rules();
+        if !self.steps.is_empty() {
+            rules.push(json!({ "after": "recovery", "sequence": self.steps }));
+        }
+        rules
     }
 }
 
@@ -218,7 +228,7 @@ impl<'a> Writer<'a> {
             setup,
             rank: Rank::default(),
             is_last: false,
-            is_first: false,
+            storm: Storm::default(),
             needs,
             steps,
         }
@@ -235,9 +245,9 @@ impl<'a> Writer<'a> {
     /// Whether the system, its links and the machine support the faults of a scenario.
     pub(crate) fn supports(&self, scenario: &Scenario) -> bool {
         let Self { subject, timing, .. } = self;
-        let duration = 10 * subject.recovery(timing);
+        let duration = 10 * subject.recovery(timing) + scenario.storm.length();
         let workload =
-            || subject.with_rules(&scenario.setup, vec![scenario.rule()], timing, duration, 0);
+            || subject.with_rules(&scenario.setup, scenario.rules(), timing, duration, 0);
         scenario.needs.kinds().all(|kind| subject.allows(kind))
             && subject.validate(&workload()).is_ok()
     }
@@ -257,13 +267,6 @@ impl<'a> Writer<'a> {
         } else {
             vec![self.any_voter()]
         }
-    }
-
-    /// Returns how many nodes those targets can name.
-    pub(crate) fn nameable(&self) -> usize {
-        let role =
-            self.layout.roles.iter().find(|it| self.follower() == format!("any of {}", it.name));
-        role.map_or_else(|| self.voters(), |role| role.nodes.len())
     }
 
     /// Returns a target for any voter. No target spans several roles, so if some nodes do not vote,
@@ -335,7 +338,12 @@ impl<'a> Writer<'a> {
 
     /// Waits until the nodes that are left serve, which they cannot without the victim.
     pub(crate) fn depend(&self) -> Vec<Value> {
-        if self.timing.fails_over("kill") {
+        self.depend_despite("kill")
+    }
+
+    /// Waits until the nodes serve that a kind of fault has left, which may have hit the leader.
+    pub(crate) fn depend_despite(&self, fault: &str) -> Vec<Value> {
+        if self.timing.fails_over(fault) {
             [self.served(), self.wait(0.3)].concat()
         } else {
             let limit = self.subject.wait_limit(self.timing);

@@ -11,13 +11,14 @@ use std::path::PathBuf;
 use checker::report::{Signature, with_outage_signature};
 use serde_json::Value;
 
+use super::circumstances::Circumstances;
 use super::data_loss::of_checker;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
 use super::stalls::{Certainty, Observation, Stall};
 use crate::known::Known;
 use crate::search::needs::Needs;
-use crate::shrink::{Rate, list};
+use crate::shrink::{Rate, list, turns};
 
 /// How often a workload may fail to show a violation before the next one is tried.
 const TRIES: u32 = 3;
@@ -34,6 +35,8 @@ pub(crate) struct Findings {
     seen: Vec<Seen>,
     /// The results of confirming runs, by workload.
     repetitions: BTreeMap<String, Repetitions>,
+    /// How many runs were added.
+    runs: u64,
     /// A cache of the groups, which follow from the other fields. Every choice needs them.
     groups: OnceCell<Vec<Group>>,
 }
@@ -50,6 +53,7 @@ struct Seen {
     /// The seconds into the search.
     first: f64,
     count: u64,
+    circumstances: Circumstances,
     /// What may reproduce it. The last one is the largest.
     workloads: Vec<Value>,
 }
@@ -135,6 +139,7 @@ pub(crate) struct Group {
     pub(crate) first: f64,
     /// How often it was seen, without the confirming runs.
     pub(crate) count: u64,
+    pub(crate) circumstances: Circumstances,
     /// The smallest workload that has shown it.
     pub(crate) workload: Value,
     /// Whether every smaller workload has run without it.
@@ -152,6 +157,7 @@ pub(crate) struct Group {
 
 impl Findings {
     pub(crate) fn add(&mut self, record: &Record) {
+        self.runs += 1;
         if record.purpose == Purpose::Confirm || !record.violations.is_empty() {
             self.groups.take(); // The cache is out of date.
         }
@@ -193,6 +199,7 @@ impl Findings {
         }
 
         let count = u64::from(!is_repetition);
+        let circumstances = Circumstances::of_run(self.runs, &record.workload);
         let Some(seen) = self.seen.iter_mut().find(|seen| seen.is(sighting)) else {
             self.seen.push(Seen {
                 fingerprint: sighting.fingerprint.clone(),
@@ -204,12 +211,14 @@ impl Findings {
                 example: Example::new(record, sighting),
                 first: record.ended,
                 count,
+                circumstances,
                 workloads: reproducers(record, sighting),
             });
             return;
         };
 
         seen.count += count;
+        seen.circumstances.add(&circumstances);
         // That an earlier outage ended says nothing about this one.
         let is_open = seen.observation.certainty == Certainty::Suspected
             && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive);
@@ -271,7 +280,7 @@ impl Findings {
             match earlier.find(|it| {
                 it.explains(&seen.fingerprint, &seen.signature, &seen.needs, seen.observation)
             }) {
-                Some(group) => group.count += seen.count,
+                Some(group) => group.add_occurrences(seen.count, &seen.circumstances),
                 None => add_group(&mut groups, self.group(seen)),
             }
         }
@@ -306,6 +315,7 @@ impl Findings {
             needs: needs.clone(),
             first: *first,
             count: *count,
+            circumstances: seen.circumstances.clone(),
             rate: self.rate(&whole, fingerprint, signature),
             workload: whole,
             confirming: Rate::default(),
@@ -434,6 +444,11 @@ impl Seen {
 }
 
 impl Group {
+    pub(crate) fn add_occurrences(&mut self, count: u64, circumstances: &Circumstances) {
+        self.count += count;
+        self.circumstances.add(circumstances);
+    }
+
     pub(crate) fn stall(&self) -> Option<Stall> {
         Stall::of(&self.fingerprint)
     }
@@ -522,11 +537,11 @@ fn add_group(groups: &mut Vec<Group>, mut group: Group) {
             && cause.explains(&it.fingerprint, &it.signature, &it.needs, it.observation)
     };
     if let Some(known) = groups.iter_mut().find(|it| causes(it, &group)) {
-        known.count += group.count;
+        known.add_occurrences(group.count, &group.circumstances);
         return;
     }
     for other in Vec::from_iter(groups.extract_if(.., |it| causes(&group, it))) {
-        group.count += other.count;
+        group.add_occurrences(other.count, &other.circumstances);
         group.first = group.first.min(other.first);
     }
     groups.push(group);
@@ -536,14 +551,15 @@ fn add_group(groups: &mut Vec<Group>, mut group: Group) {
 fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
     let whole = &record.workload;
     let rules = list(&record.workload["faults"]);
+    let scenarios = Vec::from_iter(turns(rules));
     let has_several_scenarios =
-        rules.len() > 1 && rules.iter().all(|rule| rule["after"].is_string());
+        scenarios.len() > 1 && rules.iter().all(|rule| rule["after"].is_string());
     let mut workloads = Vec::new();
     if let Some(schedule) = &record.schedule {
         workloads.push(with_rules(whole, schedule.clone()));
     } else if has_several_scenarios && sighting.rules.len() <= ALONE_MAX {
-        let suspects = sighting.rules.iter().filter_map(|rule| rules.get(*rule));
-        workloads.extend(suspects.map(|rule| with_rules(whole, vec![rule.clone()])));
+        let suspects = sighting.rules.iter().filter_map(|place| scenarios.get(*place));
+        workloads.extend(suspects.map(|rules| with_rules(whole, rules.to_vec())));
     }
 
     let Some(stall) = Stall::of(&sighting.fingerprint) else {

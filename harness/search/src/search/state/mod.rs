@@ -1,6 +1,7 @@
 //! Everything that a search knows: a fold over the lines of its log.
 
 pub(super) mod archive;
+pub(super) mod circumstances;
 pub(super) mod data_loss;
 mod endings;
 pub(super) mod findings;
@@ -285,7 +286,7 @@ impl State {
         self.spent.entry(record.purpose).or_default().seconds += record.took;
     }
 
-    /// No catalog lists the random combinations.
+    /// No catalog lists the random combinations of a stored search.
     fn register_combinations(&mut self, record: &Record) {
         if record.purpose == Purpose::Explore(Family::Random) {
             for played in &record.scenarios {
@@ -304,9 +305,9 @@ impl State {
             spent.scenario_seconds += played.seconds;
         }
         let is_new = |played: &&Played| {
-            self.scenarios
-                .get(&played.name)
-                .is_some_and(|it| it.tries == 0 || it.family == Family::Swarm)
+            self.scenarios.get(&played.name).is_some_and(|it| {
+                it.tries == 0 || [Family::Swarm, Family::Storm].contains(&it.family)
+            })
         };
         spent.new_seconds +=
             record.scenarios.iter().filter(is_new).map(|it| it.seconds).sum::<f64>();

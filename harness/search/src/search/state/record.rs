@@ -251,9 +251,9 @@ pub(crate) struct Sighting {
     /// What its run shows, if it is a stall.
     #[serde(default, skip_serializing_if = "Observation::is_default")]
     pub(crate) observation: Observation,
-    /// The rules that may have caused it, counted from 0.
+    /// The scenarios that may have caused it, counted from 0. Only a storm has several rules.
     pub(crate) rules: Vec<usize>,
-    /// The faults of these rules.
+    /// The faults of these scenarios.
     pub(crate) needs: Needs,
     /// The kinds of fault that were planned there, but whose turn never came.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::search::needs::Needs;
 use crate::search::subject::setup::merge;
-use crate::shrink::{fewer_faults, list, with_waits};
+use crate::shrink::{fewer_faults, is_storm, list, with_waits};
 
 /// How long a run without faults lasts, in seconds.
 const WITHOUT_FAULTS: u64 = 10;
@@ -24,6 +24,13 @@ pub(crate) fn smaller(workload: &Value, seconds: f64) -> Vec<Value> {
     // The faults of a swarm depend on its seed, which every change would turn into other ones.
     if workload["swarm"] == true {
         return all;
+    }
+    let needs = Needs::of(workload);
+    let kinds = BTreeSet::from_iter(needs.kinds());
+    // A storm has each kind of fault in several rules, and several kinds in a rule.
+    let has_storm = rules.iter().any(is_storm);
+    if has_storm && kinds.len() > 1 {
+        all.extend(kinds.iter().map(|kind| with_rules(workload, without_kind(rules, kind))));
     }
     all.extend(fewer_faults(rules).into_iter().map(|rules| with_rules(workload, rules)));
 
@@ -43,13 +50,25 @@ pub(crate) fn smaller(workload: &Value, seconds: f64) -> Vec<Value> {
     }
 
     // A search that was stored without this key has tried no waits, and keeps its results.
-    if workload["expect"]["stall_limit"].is_null() {
+    if workload["expect"]["stall_limit"].is_null() || has_storm {
         return all;
     }
-    let needs = Needs::of(workload);
-    let kinds = BTreeSet::from_iter(needs.kinds()).into_iter();
-    all.extend(kinds.filter_map(|kind| waiting_instead(workload, kind, seconds.ceil() as u64)));
+    let seconds = seconds.ceil() as u64;
+    all.extend(kinds.iter().filter_map(|kind| waiting_instead(workload, kind, seconds)));
     all
+}
+
+/// Removes a kind of fault from each `one_of`, and then the rules that still have it or are empty.
+fn without_kind(rules: &[Value], kind: &str) -> Vec<Value> {
+    let mut rules = rules.to_vec();
+    for faults in rules.iter_mut().filter_map(|rule| rule.get_mut("one_of")?.as_array_mut()) {
+        faults.retain(|fault| fault[kind].is_null());
+    }
+    rules.retain(|rule| {
+        let needs = Needs::of_rules(&Value::Null, [rule]);
+        needs.has_fault() && !needs.has(kind)
+    });
+    rules
 }
 
 /// Returns the workload with a wait instead of one kind of fault. That may only have given the

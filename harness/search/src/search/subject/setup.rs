@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use faultline_spec::workload::duration_words;
 use faultline_spec::yaml;
+use faultline_systems::system_file::file::SystemFile;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -107,7 +108,6 @@ impl Subject {
         let clients = self.load_of(setup, timing, seed, needs);
         let few = self.client_count(setup);
         let is_crowd = clients["count"] != few;
-        let samples_status = self.file.as_ref().is_some_and(|file| file.has_status());
         // Final reads go key by key, so one client must get through all in about a second.
         let keys = if is_crowd { 0 } else { timing.rate as u64 / few as u64 };
         let mut work = self.register_keys(client, keys);
@@ -116,7 +116,6 @@ impl Subject {
             work["mix"] = json!({ "add": 3, "read": 1 });
         }
         json!({
-            "system": { "status_pause": samples_status.then_some(STATUS_PAUSE) },
             "clients": clients,
             "workload": work,
             "expect": {
@@ -164,6 +163,9 @@ impl Subject {
             &json!({ "system": self.system, "clients": clients, "workload": client.work }),
         );
         merge(&mut workload, own);
+        if self.file.as_ref().is_some_and(SystemFile::has_status) {
+            workload["system"]["status_pause"] = STATUS_PAUSE.into();
+        }
         match client.name.as_str() {
             "register" => workload["clients"]["read_after_write"] = "50%".into(),
             // Each execution is a process, and may be a whole test suite.

@@ -14,7 +14,6 @@ use crate::search::job::{Job, Jobs};
 use crate::search::reporting::gaps;
 use crate::search::scenarios::catalog::{Requests, scenarios};
 use crate::search::scenarios::crash_points::CrashPoint;
-use crate::search::scenarios::random::Pool;
 use crate::search::scenarios::scenario::{Family, Scenario};
 use crate::search::state::State;
 use crate::search::state::record::{Line, Outcome, Played, Purpose};
@@ -92,10 +91,9 @@ pub(super) fn explore(
     state.add(&Line::Scenarios(
         catalog.iter().map(|(it, _)| (it.family, it.name.clone())).collect(),
     ));
-    let pool = Pool::of(subject);
     let next = |_| {
         let jobs = jobs(subject, &state);
-        let chosen = Chooser { jobs: &jobs, catalog: &catalog, pool: &pool }.choose().unwrap();
+        let chosen = Chooser { jobs: &jobs, catalog: &catalog }.choose().unwrap();
         let setup = settings::choose(&jobs, &chosen);
         let job = jobs.of_scenarios(Purpose::Explore(chosen[0].family), setup, chosen);
         let mut run = record(job.purpose, &job.workload, &[]);
@@ -147,7 +145,7 @@ fn shrinking_keeps_every_scenario_valid() {
     let state = State { timing: timing(), ..State::default() };
     let mut rules = BTreeMap::new();
     let mut workload = Value::Null;
-    for scenario in catalog(&subject) {
+    for scenario in catalog(&subject).into_iter().filter(|it| !it.family.is_storm()) {
         let setup = scenario.setup.clone();
         workload =
             jobs(&subject, &state).of_scenarios(Purpose::Confirm, setup, vec![scenario]).workload;
@@ -212,15 +210,14 @@ fn lock_clients_never_wait_for_writes() {
 }
 
 #[test]
-fn cheap_families_come_first_and_get_half_of_the_clusters() {
-    use Family::{CatchUp, CrashPoint, Disk, Hold, Hook, NewCluster, Random};
-    let cheap = [NewCluster, Disk, Hook, CatchUp, CrashPoint, Hold];
-    let jobs = explore(&subject("etcd"), 40, |_| false);
+fn storms_come_first_and_get_a_third_of_the_clusters_and_cheap_families_half() {
+    use Family::{CatchUp, CrashPoint, CrashStorm, Disk, Hold, Hook, NewCluster, Storm};
+    let cheap = [NewCluster, Disk, Hook, CatchUp, CrashPoint, Hold, CrashStorm];
+    let jobs = explore(&subject("etcd"), 42, |_| false);
     let families = Vec::from_iter(jobs.iter().map(|job| job.scenarios[0].family));
-    assert_eq!(families[..6], cheap);
-    assert_eq!(families[6], Family::Network);
+    assert_eq!((families[0], &families[1..8]), (Storm, &cheap[..]));
     let of_cheap = families.iter().filter(|it| cheap.contains(it)).count();
-    assert_eq!((of_cheap, families.iter().filter(|it| **it == Random).count()), (20, 10));
+    assert_eq!((of_cheap, families.iter().filter(|it| **it == Storm).count()), (21, 14));
 }
 
 #[test]
@@ -246,7 +243,7 @@ fn crash_point_ends_without_a_second_kill_if_digests_can_be_compared() {
     let kills_other = |name| {
         let all = catalog(&subject(name));
         let name = "kill at the first fsync of *.wal during load";
-        all.iter().find(|it| it.name == name).unwrap().rule().to_string().contains("$other")
+        all.iter().find(|it| it.name == name).unwrap().rules()[0].to_string().contains("$other")
     };
     assert_eq!(["etcd", "raft"].map(kills_other), [false, true]);
 }
@@ -257,7 +254,7 @@ fn node_is_away_before_its_operation_is_held_across_a_catch_up() {
     holds.retain(|it| it.family == Family::Hold && it.name.ends_with("across a catch-up"));
     assert_eq!(holds.len(), 4);
     for hold in holds {
-        let rule = hold.rule().to_string();
+        let rule = hold.rules()[0].to_string();
         assert!(rule.find("partition").unwrap() < rule.find("stall").unwrap(), "{}", hold.name);
     }
 }
@@ -314,8 +311,8 @@ fn learning_changes_the_order_of_scenarios_and_removes_only_crash_points() {
     let failover = timing().failover.into_keys().map(|fault| (fault, None)).collect();
     let no_failover = Timing { failover, ..timing() };
     let names = |all: Vec<Scenario>| {
-        let others =
-            all.into_iter().filter(|it| ![Family::CrashPoint, Family::Hold].contains(&it.family));
+        let at_points = [Family::CrashPoint, Family::CrashStorm, Family::Hold];
+        let others = all.into_iter().filter(|it| !at_points.contains(&it.family));
         BTreeSet::from_iter(others.map(|it| it.name))
     };
     for (timing, points) in [(timing(), None), (timing(), Some(&no_syncs[..])), (no_failover, None)]

@@ -1,7 +1,7 @@
 //! Confirming, shrinking and grouping, against systems that are functions of their workload.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::report::CheckReport;
 use checker::run_checks::final_reads;
@@ -153,27 +153,77 @@ fn symptoms_that_need_no_fault_are_one_finding_and_hide_none_that_needs_one() {
 }
 
 #[test]
-fn symptoms_share_a_finding_exactly_if_the_same_kind_of_fault_is_the_mildest_that_showed_them() {
+fn symptoms_of_different_runs_share_a_finding_if_their_faults_and_settings_agree() {
     let faults = [("responses", 1), ("pause", 2), ("kill", 2), ("power_loss", 3), ("damage", 4)];
-    let symptoms = ["set-full: duplicate", "bank: wrong total", "queue: reordered", IMPOSSIBLE];
-    for seed in 0..200 {
+    let symptoms = ["set-full: duplicate", "bank: wrong total"];
+    for seed in 0..500 {
         let mut random = stream(seed, "causes");
         let mut state = State::default();
-        let mut mildest = BTreeMap::<&str, u8>::new();
-        for _ in 0..6 {
+        let mut seen = BTreeMap::<&str, Vec<(&str, u8, bool)>>::new();
+        for symptom in [symptoms[0], symptoms[1], symptoms[0], *random.pick(&symptoms).unwrap()] {
             let (fault, rank) = *random.pick(&faults).unwrap();
-            let symptom = *random.pick(&symptoms).unwrap();
-            mildest.entry(symptom).and_modify(|it| *it = rank.min(*it)).or_insert(rank);
-            state.add(&Line::Run(Box::new(record(EXPLORE, &workload(&[&[fault]]), &[symptom]))));
+            let has_setting = random.chance(0.5);
+            seen.entry(symptom).or_default().push((fault, rank, has_setting));
+            let mut workload = workload(&[&[fault]]);
+            if has_setting {
+                workload["system"]["with"]["sync"] = false.into();
+            }
+            state.add(&Line::Run(Box::new(record(EXPLORE, &workload, &[symptom]))));
+        }
+
+        let [one, other] = symptoms.map(|symptom| &seen[symptom]);
+        let mildest = |runs: &[(&str, u8, bool)]| runs.iter().map(|it| it.1).min();
+        let share_fault = one.iter().any(|it| other.iter().any(|run| run.0 == it.0));
+        let has_own_setting = [(one, other), (other, one)]
+            .iter()
+            .any(|(own, others)| own.iter().all(|it| it.2) && others.iter().all(|it| !it.2));
+        let is_one = mildest(one) == mildest(other) && share_fault && !has_own_setting;
+        let groups = grouped(&state.findings, &Known::default());
+        let titles = BTreeSet::from_iter(groups.iter().map(|it| &it.title));
+        assert_eq!(titles.len(), if is_one { 1 } else { 2 }, "seed {seed}");
+    }
+}
+
+#[test]
+fn violation_that_is_only_ever_seen_with_another_is_its_variant() {
+    let duplicate = "set-full: duplicate";
+    let titles = |last: &[&str]| {
+        let mut state = State::default();
+        for (faults, violations) in [
+            (&["pause"][..], &[IMPOSSIBLE][..]),
+            (&["pause", "power_loss"], &[IMPOSSIBLE, duplicate]),
+            (&["power_loss"], last),
+        ] {
+            state.add(&Line::Run(Box::new(record(EXPLORE, &workload(&[faults]), violations))));
         }
         let groups = grouped(&state.findings, &Known::default());
-        for one in &groups {
-            for other in &groups {
-                let is_same = mildest[&*one.fingerprint] == mildest[&*other.fingerprint];
-                assert_eq!(one.title == other.title, is_same, "seed {seed}");
-            }
-        }
+        Vec::from_iter(BTreeSet::from_iter(groups.into_iter().map(|it| it.title)))
+    };
+    assert_eq!(titles(&[]), [IMPOSSIBLE]);
+    assert_eq!(titles(&[duplicate]), [IMPOSSIBLE, duplicate]);
+}
+
+#[test]
+fn stalls_that_break_no_guarantee_are_grouped_by_their_error_and_not_by_their_faults() {
+    let mut state = State::default();
+    for (fault, error) in [("kill", "busy"), ("power_loss", "busy"), ("kill", "no leader")] {
+        let mut run = record(EXPLORE, &workload(&[&[fault]]), &[Stall::Other.fingerprint()]);
+        run.violations[0].signature.errors.insert(error.into());
+        state.add(&Line::Run(Box::new(run)));
     }
+    let groups = grouped(&state.findings, &Known::default());
+    assert_eq!(Vec::from_iter(groups.iter().map(|it| it.count)), [2, 1]);
+}
+
+#[test]
+fn pass_names_the_families_that_were_never_played() {
+    let mut state = State::default();
+    let families = [(Family::Storm, "a"), (Family::Rest, "b"), (Family::Hook, "c")];
+    state.add(&Line::Scenarios(families.map(|(family, name)| (family, name.into())).into()));
+    let scenarios = vec![Played { name: "a".into(), ..Played::default() }];
+    state.add(&Line::Run(Box::new(Record { scenarios, ..record(EXPLORE, &Value::Null, &[]) })));
+    let conclusion = conclude(&state, &[], &Known::default()).1;
+    assert_eq!(conclusion, "no violation in 1 of 3 scenarios; never played: rests, hooks");
 }
 
 #[test]

@@ -5,9 +5,9 @@ mod catalog;
 mod data_loss;
 mod findings;
 mod outages;
-mod random;
 mod settings;
 mod snapshots;
+mod storms;
 mod time;
 
 use std::collections::BTreeMap;

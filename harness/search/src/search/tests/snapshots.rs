@@ -19,7 +19,7 @@ use crate::search::state::record::{Line, Played, Purpose, Record};
 use crate::search::subject::Subject;
 
 #[test]
-fn catch_ups_and_file_operations_have_small_limits_and_random_combinations_have_both() {
+fn storms_catch_ups_and_file_operations_have_small_limits() {
     for name in ["etcd", "consul", "nomad", "vault"] {
         let jobs = explore(&subject(name), 60, |_| false);
         let limits = |family| {
@@ -27,13 +27,12 @@ fn catch_ups_and_file_operations_have_small_limits_and_random_combinations_have_
             let limits = of_family.map(|job| &job.workload["system"]["with"]["snapshot_entries"]);
             BTreeSet::from_iter(limits.map(Value::as_u64))
         };
-        for family in [Family::CatchUp, Family::CrashPoint, Family::Hold] {
+        for family in [Family::Storm, Family::CatchUp, Family::CrashPoint, Family::Hold] {
             assert_eq!(limits(family), [Some(20)].into(), "{name}: {family:?}");
         }
-        for family in [Family::Disk, Family::Return, Family::Crash] {
+        for family in [Family::Disk, Family::Rest, Family::Crash] {
             assert_eq!(limits(family), [None].into(), "{name}: {family:?}");
         }
-        assert_eq!(limits(Family::Random), [None, Some(20)].into(), "{name}");
     }
 }
 

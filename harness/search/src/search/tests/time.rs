@@ -13,17 +13,22 @@ use crate::search::job::Jobs;
 use crate::search::needs::Needs;
 use crate::search::reporting::verdict::no_failover;
 use crate::search::scenarios::catalog::scenarios;
-use crate::search::scenarios::random::Pool;
-use crate::search::scenarios::scenario::{Family, Writer};
+use crate::search::scenarios::scenario::{Family, Scenario, Writer};
 use crate::search::state::State;
 use crate::search::state::record::{Line, Played, Purpose, Record};
 use crate::search::state::stalls::Stall;
+use crate::search::subject::Subject;
 use crate::search::timing::{MissedFailover, Timing};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
 
 fn line(record: Record) -> Line {
     Line::Run(Box::new(record))
+}
+
+fn without_storms(subject: &Subject) -> impl Iterator<Item = Scenario> {
+    let all = scenarios(subject, &timing(), None, &Default::default());
+    all.into_iter().filter(|it| !it.family.is_storm())
 }
 
 #[test]
@@ -147,7 +152,7 @@ fn scenario_and_setting_that_only_repeat_a_reproduced_finding_are_avoided() {
     let catalog = Vec::from_iter(all.into_iter().zip(0..));
     for seed in 0..5 {
         let jobs = Jobs { seed, ..jobs(&subject, &state) };
-        let chooser = Chooser { jobs: &jobs, catalog: &catalog, pool: &Pool::of(&subject) };
+        let chooser = Chooser { jobs: &jobs, catalog: &catalog };
         let chosen = chooser.choose().unwrap();
         assert!(chosen.iter().all(|it| it.family == Family::CatchUp && !it.needs.has("partition")));
         assert_eq!(settings::choose(&jobs, &chosen).0["system.with.pre_vote"], false);
@@ -210,8 +215,7 @@ fn last_cluster_ends_its_faults_before_the_search_ends_and_is_still_valid() {
     let subject = subject("etcd");
     let state = State { timing: timing(), ..State::default() };
     let duration = |left| {
-        let returns =
-            scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(9).collect();
+        let returns = without_storms(&subject).take(9).collect();
         let jobs = Jobs { left, ..jobs(&subject, &state) };
         let workload = jobs.of_scenarios(EXPLORE, subject.default_setup(), returns).workload;
         subject.validate(&workload).unwrap().duration.as_secs()
@@ -238,7 +242,7 @@ fn slow_start_stretches_only_the_waits_for_a_restart() {
 #[test]
 fn cluster_with_long_final_checks_gets_more_scenarios() {
     let subject = subject("etcd");
-    let returns = scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(40);
+    let returns = without_storms(&subject).take(40);
     let catalog = Vec::from_iter(returns.zip(0..));
     let count = |final_checks: f64| {
         let mut state = State { timing: timing(), ..State::default() };
@@ -246,10 +250,7 @@ fn cluster_with_long_final_checks_gets_more_scenarios() {
         let run = record(Purpose::Explore(Family::Disk), &Value::Null, &[]);
         state.add(&line(Record { took: 6.0 + final_checks, scenarios, ..run }));
         let jobs = jobs(&subject, &state);
-        Chooser { jobs: &jobs, catalog: &catalog, pool: &Pool::of(&subject) }
-            .choose()
-            .unwrap()
-            .len()
+        Chooser { jobs: &jobs, catalog: &catalog }.choose().unwrap().len()
     };
     assert!(count(50.0) >= 2 * count(1.0));
 }
@@ -259,7 +260,7 @@ fn scenarios_that_wait_for_a_failover_that_was_not_seen_are_postponed() {
     let mut timing = timing();
     timing.failover.insert("partition".into(), None);
     let all = scenarios(&subject("etcd"), &timing, None, &Default::default());
-    for family in [Family::Return, Family::CatchUp, Family::Rest] {
+    for family in [Family::CatchUp, Family::Rest] {
         let rank = |start: &str| {
             all.iter().find(|it| it.family == family && it.name.starts_with(start)).unwrap().rank
         };

@@ -1,17 +1,18 @@
 //! Lists all scenarios for a system.
 //!
-//! Most have one shape: a node falls behind or forgets, returns, and then the cluster has to depend
-//! on it. A third node that is up to date would otherwise hide what is wrong with the second.
+//! Except for the storms, most have one shape: a node falls behind or forgets, returns, and then
+//! the cluster has to depend on it. A third node that is up to date would otherwise hide what is
+//! wrong with the second.
 
 mod catch_ups;
+mod crashes;
 mod disks;
 mod holds;
-mod messages;
 mod network;
 mod operations;
 mod responses;
 mod rests;
-mod returns;
+mod storms;
 
 use serde_json::Value;
 
@@ -30,13 +31,13 @@ pub(crate) fn scenarios(
     points: Option<&[CrashPoint]>,
     requests: &Requests,
 ) -> Vec<Scenario> {
-    let usual = &Writer::all(subject, timing)[0];
+    let writers = Writer::all(subject, timing);
+    let usual = &writers[0];
     let mut all = [
-        returns::returns(usual),
-        returns::crashes(usual),
+        storms::storms(&writers, points.unwrap_or_default()),
+        crashes::crashes(usual),
         catch_ups::catch_ups(usual),
         rests::rests(usual),
-        messages::late_messages(usual),
         supported(usual, network::links(usual)),
         responses::lost_responses(usual, requests),
         disks::disks(usual),

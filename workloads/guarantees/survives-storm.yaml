@@ -81,9 +81,9 @@ faults:
     during: 0s..100s
     needs: [survives-disk-errors, survives-power-loss]
     sequence:
-      - { for: 700ms, next: 0s, disk: { node: all, on: fsync, error: EIO } }
+      - { for: 400ms, next: 0s, disk: { node: all, on: fsync, error: EIO } }
       - { wait: 300ms, until: { served: { writes: 3 } } }
-      - { for: 200ms, power_loss: all }
+      - { for: 500ms, power_loss: all }
 
   # A stuck replica harms nobody while the others are a majority. So each node is needed once.
   - after: recovery

@@ -27,8 +27,6 @@ use super::worked::Examples;
 
 /// The pause before a request is repeated.
 const PAUSE: Duration = Duration::from_millis(100);
-/// So many requests are worth another client, whose adapter may take long to start.
-const REQUESTS_PER_CLIENT: usize = 20;
 /// The values of writes begin this far above the initial ones, beyond all that clients have
 /// written. They still fit into a column of 32 bits.
 const VALUE_OFFSET: i64 = 1_000_000_000;
@@ -55,8 +53,9 @@ struct Requests {
     keys: Vec<String>,
     object: Option<Arc<ObjectFile>>,
     next_value: AtomicI64,
-    /// The requests that any node may serve.
-    waiting: Mutex<VecDeque<Request>>,
+    /// The requests that any node may serve. One client sends all those of a key, so that no other
+    /// changes it between a request and its preparation.
+    waiting: Mutex<VecDeque<Vec<Request>>>,
     result: Mutex<FinalRequests>,
 }
 
@@ -74,8 +73,7 @@ impl ClientPool {
         if of_any_node.is_empty() || nodes.is_empty() {
             return;
         }
-        let clients = of_any_node.len().div_ceil(REQUESTS_PER_CLIENT);
-        let clients = clients.min(CLIENTS_MAX).min(workload.clients.count as usize);
+        let clients = of_any_node.len().min(CLIENTS_MAX).min(workload.clients.count as usize);
         let requests = Arc::new(Requests {
             recorder: self.recorder.clone(),
             limit,
@@ -107,15 +105,18 @@ impl ClientPool {
     }
 }
 
-fn of_any_node(examples: &Examples) -> VecDeque<Request> {
-    let mut requests = VecDeque::new();
+fn of_any_node(examples: &Examples) -> VecDeque<Vec<Request>> {
+    let mut requests = VecDeque::<Vec<_>>::new();
     for (key, usages) in &examples.keys {
         let place = Place::Key { key: key.clone() };
         let operations = usages.values().cloned();
-        requests.extend(operations.map(|operation| Request { operation, place: place.clone() }));
+        let of_key = operations.map(|operation| Request { operation, place: place.clone() });
+        requests.push_back(of_key.collect());
     }
     let of_kinds = examples.kinds.values().cloned();
-    requests.extend(of_kinds.map(|operation| Request { operation, place: Place::Anywhere }));
+    let of_kinds = of_kinds.map(|operation| Request { operation, place: Place::Anywhere });
+    requests.push_back(of_kinds.collect());
+    requests.retain(|requests| !requests.is_empty());
     requests
 }
 
@@ -143,9 +144,9 @@ impl Requests {
     /// others are dropped then.
     async fn take_turns(self: Arc<Self>, mut client: ClientProcess) {
         let mut nodes = self.nodes.clone();
-        while let Some(request) = self.next() {
+        for request in std::iter::from_fn(|| self.next()).flatten() {
             if !self.repeat(&mut client, &mut nodes, request).await {
-                self.waiting.lock().expect("no client panics").clear();
+                return self.waiting.lock().expect("no client panics").clear();
             }
         }
     }
@@ -172,9 +173,15 @@ impl Requests {
         let _ = tokio::time::timeout(CONNECT_LIMIT, client.connect_to_target()).await;
 
         let from = self.recorder.now();
-        let deadline = self.recorder.slow.deadline(self.limit);
+        let mut deadline = self.recorder.slow.deadline(self.limit);
+        let mut served = self.result().served;
         let mut errors = BTreeMap::<String, u64>::new();
         for round in 0.. {
+            // A slow system may refuse this request only because it is busy with the others.
+            if self.result().served > served {
+                served = self.result().served;
+                deadline = self.recorder.slow.deadline(self.limit);
+            }
             let is_last = deadline.has_passed();
             for _ in 0..nodes.len() {
                 let outcome = self.attempt(client, &nodes[0], &request, round).await;
@@ -260,7 +267,7 @@ impl Requests {
         }
     }
 
-    fn next(&self) -> Option<Request> {
+    fn next(&self) -> Option<Vec<Request>> {
         self.waiting.lock().expect("no client panics").pop_front()
     }
 

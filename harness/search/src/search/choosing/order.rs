@@ -1,9 +1,9 @@
 //! The order in which a search plays its scenarios.
 //!
-//! A third of the clusters goes to storms. The cheap families have found most other bugs, so each
-//! of them has a turn first, and together they get half. The rest goes to the other families.
-//! Within a [`Share`], the families take turns with one cluster each. Within a family, the
-//! scenarios follow their rank. None is repeated before the others of its share have been played.
+//! A third of the clusters goes to storms, and half to the cheap families, which have found most
+//! other bugs. The other families get the rest, once each of those has had a turn. Within a
+//! [`Share`], the families take turns with one cluster each. Within a family, the scenarios follow
+//! their rank. None is repeated before the others of its share have been played.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,9 +21,9 @@ const CHEAP: [Family; 7] = [
     Family::Disk,
     Family::Hook,
     Family::CatchUp,
+    Family::CrashStorm,
     Family::CrashPoint,
     Family::Hold,
-    Family::CrashStorm,
 ];
 /// The other families of the catalog. Bad links come first, because no cheap family has any.
 const OTHERS: [Family; 6] = [
@@ -59,7 +59,7 @@ struct Share {
     families: Vec<Family>,
     /// How many clusters they get, relative to the other shares.
     parts: f64,
-    /// Whether each of them has a turn before the other shares begin.
+    /// Whether each of them has a turn before the shares begin that do not come first.
     comes_first: bool,
 }
 
@@ -69,6 +69,9 @@ impl Chooser<'_> {
         let open = self.open_scenarios();
         let mut shares = self.shares();
         shares.sort_by(|a, b| self.progress(a, &open).total_cmp(&self.progress(b, &open)));
+        if shares.iter().any(|share| share.comes_first && self.awaits_turn(share, &open)) {
+            shares.sort_by_key(|share| !share.comes_first);
+        }
 
         for mut share in shares {
             share.families.retain(|family| self.seconds_each(*family) <= self.jobs.left);
@@ -110,20 +113,19 @@ impl Chooser<'_> {
         // As in a gate, overlapping faults matter most where a majority can do without a node.
         let is_replicated = !subject.has_built_in_store && subject.sizes[0].1.voters().len() > 2;
         let parts = if is_replicated { 2.0 } else { 1.0 };
-        shares
-            .insert(0, Share { families: vec![Family::Storm], parts, comes_first: is_replicated });
+        let storms = Share { families: vec![Family::Storm], parts, comes_first: is_replicated };
+        shares.insert(if is_replicated { 0 } else { shares.len() }, storms);
         shares
     }
 
-    /// Returns how many clusters a share will have had after its next one, relative to its parts.
-    /// They are halved once all of its scenarios have been played. The lowest is next.
+    fn awaits_turn(&self, share: &Share, open: &Open<'_>) -> bool {
+        share.families.iter().any(|family| open.contains_key(family) && self.clusters(*family) == 0)
+    }
+
+    /// Returns how many clusters a share has had, relative to its parts. They are halved once all
+    /// of its scenarios have been played. The lowest is next.
     fn progress(&self, share: &Share, open: &Open<'_>) -> f64 {
-        let awaits_turn =
-            |family: &Family| open.contains_key(family) && self.clusters(*family) == 0;
-        if share.comes_first && share.families.iter().any(awaits_turn) {
-            return 0.0;
-        }
-        let clusters = 1 + share.families.iter().map(|family| self.clusters(*family)).sum::<u64>();
+        let clusters = share.families.iter().map(|family| self.clusters(*family)).sum::<u64>();
         // With another seed, a storm has other faults.
         let is_new = |family: &Family| *family == Family::Storm || self.rounds(*family, open) == 0;
         let has_new_scenario = share.families.iter().any(is_new);

@@ -61,6 +61,11 @@ impl CrashPoint {
     pub(crate) fn event(&self) -> Value {
         json!({ "node": VICTIM, "on": self.on, "files": self.files })
     }
+
+    /// Returns the fault that holds these operations on the victim.
+    pub(crate) fn stall(&self) -> Value {
+        json!({ "disk": { "node": VICTIM, "on": self.on, "files": self.files, "stall": true } })
+    }
 }
 
 /// Returns the step that waits for a file operation.

@@ -50,13 +50,13 @@ fn across_catch_up(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
     let away = writer.miss_many_writes("partition");
     let mut hold = await_point(writer, &target.point.event());
     hold[0]["for"] = duration_words(writer.timing.t(1.5)).into();
-    hold[0]["all_of"] = json!([stall(target.point)]);
+    hold[0]["all_of"] = json!([target.point.stall()]);
 
     let overlap = match target.point.phase.as_str() {
         LOAD => [away, hold].concat(),
         // Only a second catch-up can overtake an operation of the first.
         CATCH_UP => {
-            let hold = inject_at(writer, &target.point.event(), &stall(target.point));
+            let hold = inject_at(writer, &target.point.event(), &target.point.stall());
             [away.clone(), hold, away, writer.wait(1.5), heal(VICTIM)].concat()
         }
         phase => {
@@ -71,12 +71,8 @@ fn across_catch_up(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
 
 /// The leader is killed, and returns with the end of the hold. The victim then restarts.
 fn across_election(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
-    let hold = inject_at(writer, &target.point.event(), &stall(target.point));
+    let hold = inject_at(writer, &target.point.event(), &target.point.stall());
     let kill = [name("other", "leader"), inject("kill", "$other")].concat();
     let overlap = [target.entry.clone(), hold, kill, writer.wait(1.5), heal("all")].concat();
     [overlap, writer.run_on(), writer.restart(), writer.verify_again()].concat()
-}
-
-fn stall(point: &CrashPoint) -> Value {
-    json!({ "disk": { "node": VICTIM, "on": point.on, "files": point.files, "stall": true } })
 }

@@ -39,12 +39,10 @@ pub(super) fn storms(writers: &[Writer<'_>], points: &[CrashPoint]) -> Vec<Scena
         let name = format!("storm on {} nodes", writer.nodes);
         all.push(scenario(writer, Family::Storm, name, plain_rules(writer)));
     }
-    for crash in ["kill", "power_loss"] {
-        all.extend(at_crash_points(usual, &plain, points, crash));
-    }
-
     all.retain(|scenario| !scenario.storm.is_empty());
-    all.into_iter().enumerate().map(|(round, scenario)| scenario.in_round(round)).collect()
+
+    let in_order = all.into_iter().enumerate().map(|(round, scenario)| scenario.in_round(round));
+    in_order.chain(at_crash_points(usual, &plain, points)).collect()
 }
 
 fn scenario(writer: &Writer<'_>, family: Family, name: String, rules: Vec<Rule>) -> Scenario {
@@ -89,40 +87,44 @@ fn additions(writer: &Writer<'_>) -> Vec<(String, Vec<Rule>)> {
     all
 }
 
-/// Returns storms in which nodes crash before and after file operations, the rarest ones first. The
-/// storm itself takes the nodes through recoveries, catch-ups and elections.
-fn at_crash_points(
-    writer: &Writer<'_>,
-    plain: &[Rule],
-    points: &[CrashPoint],
-    crash: &str,
-) -> Vec<Scenario> {
-    let mut rules = Vec::new();
+/// Returns storms that crash or hold nodes at file operations, the rarest ones first. The storm
+/// itself takes the nodes through recoveries, catch-ups and elections. Its waits for operations run
+/// side by side, so one that never comes costs no time.
+fn at_crash_points(writer: &Writer<'_>, plain: &[Rule], points: &[CrashPoint]) -> Vec<Scenario> {
+    let (mut crashes, mut power_losses, mut holds) = (Vec::new(), Vec::new(), Vec::new());
     for (place, point) in points.iter().enumerate() {
-        if !points[..place].iter().any(|earlier| earlier.is_like(point)) {
-            rules.extend([false, true].map(|is_after| crash_at(writer, point, is_after, crash)));
+        if points[..place].iter().any(|earlier| earlier.is_like(point)) {
+            continue;
         }
+        let mut after = point.event();
+        after["after"] = true.into();
+        for file in [point.event(), after] {
+            crashes.push(rule_at(writer, &file, "200ms", fault("kill", VICTIM)));
+            power_losses.push(rule_at(writer, &file, "200ms", fault("power_loss", VICTIM)));
+        }
+        holds.push(rule_at(writer, &point.event(), "1200ms", point.stall()));
     }
 
+    let ways = [("kills", crashes), ("held calls", holds), ("power losses", power_losses)];
     let mut all = Vec::new();
-    for (part, rules) in rules.chunks(POINTS_PER_STORM).enumerate() {
-        let name = format!("storm with {crash} at file operations, part {}", part + 1);
-        all.push(scenario(writer, Family::CrashStorm, name, [plain, rules].concat()));
+    for (place, (way, rules)) in ways.iter().enumerate() {
+        for (part, rules) in rules.chunks(POINTS_PER_STORM).enumerate() {
+            let name = format!("storm with {way} at file operations, part {}", part + 1);
+            let storm = scenario(writer, Family::CrashStorm, name, [plain, rules].concat());
+            all.push(storm.in_round(part * ways.len() + place));
+        }
     }
     all
 }
 
-fn crash_at(writer: &Writer<'_>, point: &CrashPoint, is_after: bool, crash: &str) -> Rule {
-    let mut file = point.event();
-    if is_after {
-        file["after"] = true.into();
-    }
+/// Returns a rule that waits for a file operation of any node, and injects a fault there.
+fn rule_at(writer: &Writer<'_>, file: &Value, time: &str, fault: Value) -> Rule {
     Rule::new(json!({
         "every": "10s",
         "during": "0s..100s",
         "sequence": [
             { "name": { "victim": writer.any_voter() } },
-            { "on": { "file": file }, "within": "5s", "for": "200ms", "all_of": [fault(crash, VICTIM)] },
+            { "on": { "file": file }, "within": "5s", "for": time, "all_of": [fault] },
         ],
     }))
 }

@@ -22,9 +22,3 @@ faults:
     sequence:
       - { name: { old: leader }, inject: [pause: $old] }
       - { on: { served: { writes: 20, without: $old } } }
-  # On slow links, candidates cannot hear of each other in time, and split the vote.
-  - after: recovery
-    sequence:
-      - { inject: [packets: { delay: 50ms }] }
-      - { inject: [kill: leader] }
-      - { on: { served: { writes: 20 } } }

@@ -9,3 +9,9 @@ faults:
       - { inject: [packets: { delay: 50ms, jitter: 100ms, duplicate: 10% }] }
       - { for: 4s, partition: { isolate: leader, follow: true } }
       - { for: 4s, restart: { node: majority, every: 1s } }
+  # On slow links, candidates cannot hear of each other in time, and split the vote.
+  - after: recovery
+    sequence:
+      - { inject: [packets: { delay: 50ms }] }
+      - { inject: [kill: leader] }
+      - { on: { served: { writes: 20 } } }

@@ -9,8 +9,8 @@ use faultline_spec::workload::{FileEvent, FileOperation, FilePattern};
 /// The operations that are counted. A crash before `open` is one after the previous operation.
 pub const OBSERVED: [FileOperation; 3] =
     [FileOperation::Fsync, FileOperation::Write, FileOperation::Rename];
-/// What Linux appends to the path of an open file that has no name any more. No restart reads such a
-/// file, so its operations are no crash points.
+/// What Linux appends to the path of an open file that has no name any more. No restart reads such
+/// a file, so its operations are no crash points.
 const UNLINKED: &str = " (deleted)";
 /// The most patterns that are counted between two reports.
 const PATTERNS_MAX: usize = 500;

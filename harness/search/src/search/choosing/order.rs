@@ -191,7 +191,8 @@ impl Chooser<'_> {
         let state = self.jobs.state;
         let can_be_timed = scenario.needs_no_timing() || self.jobs.knows_timing();
         let is_given_up = scenario.requirements().choices().any(|it| state.has_given_up(&it));
-        let ends_in_time = scenario.storm.length().as_secs_f64() <= self.jobs.left;
+        let ends_in_time =
+            scenario.storm.is_empty() || scenario.length_max().as_secs_f64() <= self.jobs.left;
         can_be_timed && !is_given_up && ends_in_time && !self.jobs.is_running(scenario)
     }
 

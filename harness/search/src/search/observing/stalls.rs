@@ -95,7 +95,7 @@ impl Observed<'_> {
         Some(self.sighting_of(stalled))
     }
 
-    /// Attributes a stall to the scenario of its first failure, or else to the one in which it showed.
+    /// Attributes a stall to the scenario of its first failure, or else to the one that showed it.
     fn sighting_of(&self, stalled: Stalled) -> Sighting {
         let Stalled { mut kind, certainty, mut summary, explanation, scenario, outage } = stalled;
         let workload = &self.job.workload;
@@ -387,27 +387,31 @@ impl Observed<'_> {
         self.broken_disks().map(|(_, node)| node).collect()
     }
 
+    /// Returns when each fault ended that gave a node errors or corrupt data, with that node.
     fn broken_disks(&self) -> impl Iterator<Item = (u64, &str)> {
-        self.affected(|plan| {
-            plan.value["disk"]["error"].is_string()
-                || ["damage", "limit"].iter().any(|kind| plan.value[kind].is_object())
-        })
-    }
-
-    fn was_restarted(&self, node: &str, since: u64) -> bool {
-        let mut stopped = self
-            .affected(|plan| ["kill", "terminate"].iter().any(|kind| plan.value[kind].is_object()));
-        stopped.any(|(time, other)| other == node && time > since)
-    }
-
-    /// Returns when the faults with such a plan were injected into which node.
-    fn affected(&self, is_meant: fn(&Event) -> bool) -> impl Iterator<Item = (u64, &str)> {
         let lines = self.history.nemesis();
-        let ids = BTreeSet::from_iter(lines.iter().filter(|it| is_meant(it)).map(|it| &it.fault));
+        let ids = BTreeSet::from_iter(lines.iter().filter(breaks_disk).map(|plan| &plan.fault));
         let done =
             lines.iter().filter(move |it| it.stage == Some(Stage::Done) && ids.contains(&it.fault));
         done.flat_map(|event| {
-            FaultLine::of(event).nodes().filter_map(|it| Some((event.time, it.node()?)))
+            let mut faults = self.run_verdict.faults.iter();
+            let ended =
+                faults.find(|it| Some(&it.id) == event.fault.as_ref()).and_then(|it| it.ended);
+            let nodes = FaultLine::of(event).nodes().filter_map(|line| line.node());
+            nodes.map(move |node| (ended.unwrap_or(u64::MAX), node))
         })
     }
+
+    /// Whether a node got a new process from a time on, whatever had ended the old one.
+    fn was_restarted(&self, node: &str, since: u64) -> bool {
+        let later = self.history.nemesis().iter().filter(|event| event.time >= since);
+        let own =
+            later.flat_map(|it| FaultLine::of(it).nodes()).filter(|it| it.node() == Some(node));
+        own.flat_map(|line| line.rounds().chain([line])).any(|line| line.new_pid().is_some())
+    }
+}
+
+fn breaks_disk(plan: &&Event) -> bool {
+    plan.value["disk"]["error"].is_string()
+        || ["damage", "limit"].iter().any(|kind| plan.value[kind].is_object())
 }

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::{Observed, rule_of};
 use crate::search::job::Job;
+use crate::shrink::{is_storm, list};
 
 /// A wait for writes or for a node.
 pub(super) struct Wait<'a> {
@@ -33,7 +34,14 @@ impl<'a> Wait<'a> {
             ["served", "ready"].iter().any(|key| !line.event()[key].is_null())
         };
         let time = event.time.saturating_sub(line.waited_ns()?)..event.time;
-        let scenario = job.scenario_of(rule_of(event)?.checked_sub(is_after_rule.into())?)?;
+        let mut rule = rule_of(event)?;
+        if is_after_rule {
+            // The rules of a storm begin together, so they have all waited for what came before it.
+            let rules = list(&job.workload["faults"]);
+            let is_in_storm = rules.get(rule).is_some_and(is_storm);
+            rule = rules.get(..rule)?.iter().rposition(|it| !is_in_storm || !is_storm(it))?;
+        }
+        let scenario = job.scenario_of(rule)?;
         is_for_cluster.then_some(Self { line, time, scenario, is_after_rule })
     }
 

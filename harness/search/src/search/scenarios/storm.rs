@@ -120,7 +120,7 @@ fn slowdown(timing: &Timing) -> u32 {
 
 /// Multiplies the period of a rule, and the times of its steps.
 fn slow_down(rule: &mut Value, factor: u32) {
-    for key in ["every", "for", "wait", "within"] {
+    for key in ["every", "for", "next", "wait", "within"] {
         if let Ok(Time(time)) = Time::deserialize(&rule[key]) {
             rule[key] = json!(duration_words(time * factor));
         }

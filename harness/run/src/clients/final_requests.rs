@@ -219,11 +219,30 @@ impl Requests {
             operation.key = Some(self.keys[round % self.keys.len()].clone());
         }
         self.renew(&mut operation);
-        client.turn_to(Some(node));
         if let Some(action) = preparation(&operation.action) {
-            client.attempt_unrecorded(Operation { key: operation.key.clone(), action }).await;
+            let preparation = Operation { key: operation.key.clone(), action };
+            self.prepare(client, node, &preparation, &request.place).await;
         }
+        client.turn_to(Some(node));
         client.attempt_unrecorded(operation).await
+    }
+
+    /// A node may serve a `cas` but no read. If only this node is asked, others stand in for it.
+    async fn prepare(
+        &self,
+        client: &mut ClientProcess,
+        node: &str,
+        preparation: &Operation,
+        place: &Place,
+    ) {
+        let is_for_node = matches!(place, Place::Node { .. });
+        let others = self.nodes.iter().filter(|other| is_for_node && *other != node);
+        for node in [node].into_iter().chain(others.map(String::as_str)) {
+            client.turn_to(Some(node));
+            if client.attempt_unrecorded(preparation.clone()).await.is_served() {
+                return;
+            }
+        }
     }
 
     /// Gives an operation a value that none had before. A unique index may refuse an old one, and a

@@ -2,6 +2,7 @@
 
 mod bed;
 mod final_reads;
+mod final_requests;
 mod toy;
 
 use checker::verdict::Verdict;

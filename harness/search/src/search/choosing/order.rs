@@ -1,9 +1,9 @@
 //! The order in which a search plays its scenarios.
 //!
-//! A third of the clusters goes to storms, and half to the cheap families, which have found most
-//! other bugs. The other families get the rest, once each of those has had a turn. Within a
-//! [`Share`], the families take turns with one cluster each. Within a family, the scenarios follow
-//! their rank. None is repeated before the others of its share have been played.
+//! A storm and each cheap family have a turn first. After that, storms get a third of the clusters,
+//! the cheap families half, and the other families the rest. Within a [`Share`], the families take
+//! turns with one cluster each. Within a family, the scenarios follow their rank. None is repeated
+//! before the others of its share have been played.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,18 +16,18 @@ use crate::search::state::record::Purpose;
 /// These need nothing that a search learns, so their first turns come even before that.
 const OPENING: [Family; 3] = [Family::Storm, Family::NewCluster, Family::Disk];
 /// The families that come first, in the order of their turns.
-const CHEAP: [Family; 7] = [
+const CHEAP: [Family; 6] = [
     Family::NewCluster,
     Family::Disk,
+    Family::CrashPoint,
     Family::Hook,
     Family::CatchUp,
     Family::CrashStorm,
-    Family::CrashPoint,
-    Family::Hold,
 ];
 /// The other families of the catalog. Bad links come first, because no cheap family has any.
-const OTHERS: [Family; 6] = [
+const OTHERS: [Family; 7] = [
     Family::Network,
+    Family::Hold,
     Family::Rest,
     Family::Crash,
     Family::Commit,
@@ -59,7 +59,7 @@ struct Share {
     families: Vec<Family>,
     /// How many clusters they get, relative to the other shares.
     parts: f64,
-    /// Whether each of them has a turn before the shares begin that do not come first.
+    /// Whether each of them has a turn before the other shares begin.
     comes_first: bool,
 }
 
@@ -69,9 +69,6 @@ impl Chooser<'_> {
         let open = self.open_scenarios();
         let mut shares = self.shares();
         shares.sort_by(|a, b| self.progress(a, &open).total_cmp(&self.progress(b, &open)));
-        if shares.iter().any(|share| share.comes_first && self.awaits_turn(share, &open)) {
-            shares.sort_by_key(|share| !share.comes_first);
-        }
 
         for mut share in shares {
             share.families.retain(|family| self.seconds_each(*family) <= self.jobs.left);
@@ -118,14 +115,15 @@ impl Chooser<'_> {
         shares
     }
 
-    fn awaits_turn(&self, share: &Share, open: &Open<'_>) -> bool {
-        share.families.iter().any(|family| open.contains_key(family) && self.clusters(*family) == 0)
-    }
-
-    /// Returns how many clusters a share has had, relative to its parts. They are halved once all
-    /// of its scenarios have been played. The lowest is next.
+    /// Returns how many clusters a share will have had after its next one, relative to its parts.
+    /// They are halved once all of its scenarios have been played. The lowest is next.
     fn progress(&self, share: &Share, open: &Open<'_>) -> f64 {
-        let clusters = share.families.iter().map(|family| self.clusters(*family)).sum::<u64>();
+        let awaits_turn =
+            |family: &Family| open.contains_key(family) && self.clusters(*family) == 0;
+        if share.comes_first && share.families.iter().any(awaits_turn) {
+            return 0.0;
+        }
+        let clusters = 1 + share.families.iter().map(|family| self.clusters(*family)).sum::<u64>();
         // With another seed, a storm has other faults.
         let is_new = |family: &Family| *family == Family::Storm || self.rounds(*family, open) == 0;
         let has_new_scenario = share.families.iter().any(is_new);
@@ -174,8 +172,9 @@ impl Chooser<'_> {
         let round = self.rounds(family, open);
         let of_round = open.get(&family).into_iter().flatten().filter(|it| self.tries(it) == round);
         let mut scenarios = sharing_cluster(of_round.map(|scenario| (*scenario).clone()), count);
-        let life = Duration::try_from_secs_f64(self.life().min(seconds_max)).unwrap_or_default();
-        scenarios.iter_mut().for_each(|scenario| scenario.storm.lengthen(life));
+        // The recovery from a storm and its ending take about as long as the storm itself.
+        let storm = Duration::try_from_secs_f64(self.life().min(seconds_max) / 2.0);
+        scenarios.iter_mut().for_each(|it| it.storm.lengthen(storm.clone().unwrap_or_default()));
         scenarios
     }
 

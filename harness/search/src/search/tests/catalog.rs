@@ -211,13 +211,11 @@ fn lock_clients_never_wait_for_writes() {
 
 #[test]
 fn storms_come_first_and_get_a_third_of_the_clusters_and_cheap_families_half() {
-    use Family::{CatchUp, CrashPoint, CrashStorm, Disk, Hold, Hook, NewCluster, Storm};
-    let cheap = [NewCluster, Disk, Hook, CatchUp, CrashStorm, CrashPoint, Hold];
+    use Family::{CatchUp, CrashPoint, CrashStorm, Disk, Hook, NewCluster, Storm};
+    let cheap = [NewCluster, Disk, CrashPoint, Hook, CatchUp, CrashStorm];
     let jobs = explore(&subject("etcd"), 42, |_| false);
     let families = Vec::from_iter(jobs.iter().map(|job| job.scenarios[0].family));
-    assert_eq!(families[..3], [Storm, NewCluster, Disk]);
-    let others = families.iter().filter(|it| **it != Storm);
-    assert!(others.take(cheap.len()).eq(&cheap), "{families:?}");
+    assert_eq!((families[0], &families[1..7]), (Storm, &cheap[..]));
     let of_cheap = families.iter().filter(|it| cheap.contains(it)).count();
     assert_eq!((of_cheap, families.iter().filter(|it| **it == Storm).count()), (21, 14));
 }

@@ -59,9 +59,14 @@ fn shrink_reduces_a_storm_to_a_few_faults_with_their_times() {
     let rules = "{ after: recovery, every: 2s, during: 0s..30s, for: 1s, partition: leader }, \
                  { after: recovery, every: 1s, during: 0s..30s, for: 200ms, pause: follower }";
     let place = gate(&format!("{{ name: own, promise: It works., faults: [{rules}] }}"));
-    let planted = ["--plant=local-leader-read", "--set=checks=[linearizable]"];
+    let planted = ["--plant=minority-quorum", "--set=checks=[linearizable]"];
     check(&place, &[&SIMULATE[..], &planted].concat(), 1, &[]);
-    check(&place, &["shrink", "runs/latest", "--times=2"], 1, &["45 faults", "-> 1 fault "]);
+    check(
+        &place,
+        &["shrink", "runs/latest", "--times=3", "--jobs=1"],
+        1,
+        &["45 faults", "-> 1 fault "],
+    );
     assert!(place.read("shrunk/gate.yaml").contains("- { at: "));
 }
 

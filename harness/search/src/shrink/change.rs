@@ -32,6 +32,9 @@ fn compare(path: &str, before: &Value, after: &Value, found: &mut Vec<String>) {
                 compare(&below(&place.to_string()), value, other, found);
             }
         }
+        (Value::Array(before), Value::Array(after)) if after.len() > before.len() => {
+            found.push(format!("{} other `{path}`", after.len()));
+        }
         (Value::Array(before), Value::Array(after)) => {
             found.push(format!("{} of {} `{path}`", after.len(), before.len()));
         }

@@ -30,7 +30,7 @@ use self::log_lines::Explained;
 use self::sightings::{believed_status, sightings, withheld};
 use super::job::Job;
 use super::scenarios::crash_points;
-use super::scenarios::scenario::{Family, Scenario};
+use super::scenarios::scenario::{ABSENCES, Family, Scenario};
 use super::state::record::{Outcome, Played, Purpose, Record, Sighting, UnknownCause};
 use super::state::stalls::{Certainty, Stall};
 use super::timing::{MissedFailover, Timing};
@@ -438,7 +438,12 @@ impl Observed<'_> {
             (scenario.family.is_storm() || ["connections", "responses"].contains(&kind))
                 && faults().any(|it| it.kind == kind && it.effective)
         };
-        let is_tolerated = |kind: &str| is_cut_short(kind) || had_other_hit(kind);
+        // A storm takes nodes away in many ways, so it can do without one of them.
+        let is_one_of_many = |kind: &str| {
+            scenario.family.is_storm() && (ABSENCES.contains(&kind) || kind == "restart")
+        };
+        let is_tolerated =
+            |kind: &str| is_cut_short(kind) || had_other_hit(kind) || is_one_of_many(kind);
 
         let fault = faults().find(|it| !it.effective && !is_tolerated(&it.kind))?;
         Some(format!("{}: {}", fault.kind, fault.effect))

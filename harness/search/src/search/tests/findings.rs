@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::report::CheckReport;
-use checker::run_checks::final_reads;
+use checker::run_checks::{evidence, final_reads};
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::random::stream;
 use serde_json::Value;
@@ -388,6 +388,22 @@ fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_be
     }
     add(Outcome::Unknown("n1 exited".into()), Some(UnknownCause::PossibleViolation));
     assert_eq!(why_unknown(&state).unwrap(), "n1 exited");
+}
+
+#[test]
+fn operation_that_an_adapter_lacks_is_no_missing_evidence() {
+    let missing_evidence = |unsupported: Vec<String>| {
+        let run = Record {
+            outcome: Outcome::Unknown("no cas ever succeeded".into()),
+            unknown_cause: Some(UnknownCause::Check(evidence::NAME.into())),
+            unsupported,
+            ..record(Purpose::Baseline, &Value::Null, &[])
+        };
+        let mut state = State::default();
+        state.add(&Line::Run(Box::new(run)));
+        state.missing_evidence.is_some()
+    };
+    assert_eq!([vec![], vec!["cas".into()]].map(missing_evidence), [true, false]);
 }
 
 #[test]

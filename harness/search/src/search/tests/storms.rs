@@ -63,12 +63,12 @@ fn first_storm_loses_no_data_and_is_the_only_one_that_needs_no_failover_time() {
 }
 
 #[test]
-fn single_server_has_storms_without_network_faults() {
+fn single_server_has_storms_without_network_faults_or_pauses() {
     let one_node = [Setting::parse("system.nodes=1").unwrap()];
     let subject = Subject::load("etcd".as_ref(), &one_node, Default::default(), Default::default());
     let kinds = kinds(&subject.unwrap());
     assert!(kinds.contains("clock") && kinds.contains("kill"), "{kinds}");
-    assert!(!kinds.contains("partition") && !kinds.contains("packets"), "{kinds}");
+    assert!(!["partition", "packets", "pause"].iter().any(|it| kinds.contains(it)), "{kinds}");
 }
 
 #[test]

@@ -41,7 +41,8 @@ fn missing_duplicate_and_conflicting_keys_are_reported() {
     check(
         "every: 5s",
         "every: 5s\n    at: 3s",
-        "13:5: a fault rule has exactly one of `every`, `at`, `on` and `after`",
+        "13:5: a fault rule has exactly one of `every`, `at`, `on` and `after`, except that a \
+         storm's has `every` and `after: recovery`",
     );
     check(
         "kill: { node: any }",

@@ -172,6 +172,8 @@ fn can_work(writer: &Writer<'_>, fault: &Value) -> bool {
     let subject = writer.subject;
     Needs::of_steps([&json!({ "all_of": [fault] })]).kinds().all(|kind| match kind {
         "partition" | "packets" | "connections" | "messages" => writer.has_peers(),
+        // Two rules pause a node most of the time, so a lone one would never serve.
+        "pause" => writer.voters() > 2,
         "restart" => subject.allows("kill"),
         "starve" => subject.allows("pause"),
         // Leases guarantee their time only under a small drift.

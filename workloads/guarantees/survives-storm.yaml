@@ -47,10 +47,10 @@ faults:
     every: 6s
     during: 0s..2m
     needs: [survives-slow-disk]
-    for: 2s
+    for: 3s
     one_of:
       - disk: { node: any, on: fsync, delay: 200ms }
-      - disk: { node: all, on: fsync, delay: 200ms, share: 20% }
+      - { weight: 2, disk: { node: all, on: fsync, delay: 50ms, share: 30% } }
 
   # The other rules end earlier, because a restart can repair what the last faults have broken.
   - after: recovery

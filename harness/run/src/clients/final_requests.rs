@@ -53,8 +53,8 @@ struct Requests {
     keys: Vec<String>,
     object: Option<Arc<ObjectFile>>,
     next_value: AtomicI64,
-    /// The requests that any node may serve. One client sends all those of a key, so that no other
-    /// changes it between a request and its preparation.
+    /// The requests of each key, which any node may serve. One client sends all those of a key, so
+    /// that no other changes it between a request and its preparation.
     waiting: Mutex<VecDeque<Vec<Request>>>,
     result: Mutex<FinalRequests>,
 }
@@ -69,11 +69,10 @@ impl ClientPool {
         limit: Duration,
     ) {
         let examples = self.worked.examples(workload);
-        let of_any_node = of_any_node(&examples);
-        if of_any_node.is_empty() || nodes.is_empty() {
+        if examples.keys.is_empty() && examples.kinds.is_empty() || nodes.is_empty() {
             return;
         }
-        let clients = of_any_node.len().min(CLIENTS_MAX).min(workload.clients.count as usize);
+        let clients = examples.keys.len().min(CLIENTS_MAX).min(workload.clients.count as usize);
         let requests = Arc::new(Requests {
             recorder: self.recorder.clone(),
             limit,
@@ -81,7 +80,7 @@ impl ClientPool {
             keys: examples.keys.keys().cloned().collect(),
             object: workload.workload.custom.clone(),
             next_value: AtomicI64::new(workload.workload.greatest_initial() + VALUE_OFFSET),
-            waiting: Mutex::new(of_any_node),
+            waiting: Mutex::new(of_keys(&examples)),
             result: Mutex::default(),
         });
 
@@ -90,6 +89,12 @@ impl ClientPool {
             tasks.spawn(requests.clone().take_turns(ClientProcess::new(self, index, workload, 0)));
         }
         tasks.join_all().await;
+
+        // These use the same keys, so they come afterwards.
+        if requests.result().unserved.is_empty() {
+            requests.waiting.lock().expect("no client panics").push_back(of_kinds(&examples));
+            requests.clone().take_turns(ClientProcess::new(self, 0, workload, 0)).await;
+        }
 
         // If no node serves something, that says nothing about each of them.
         if requests.result().unserved.is_empty() {
@@ -105,7 +110,7 @@ impl ClientPool {
     }
 }
 
-fn of_any_node(examples: &Examples) -> VecDeque<Vec<Request>> {
+fn of_keys(examples: &Examples) -> VecDeque<Vec<Request>> {
     let mut requests = VecDeque::<Vec<_>>::new();
     for (key, usages) in &examples.keys {
         let place = Place::Key { key: key.clone() };
@@ -113,11 +118,12 @@ fn of_any_node(examples: &Examples) -> VecDeque<Vec<Request>> {
         let of_key = operations.map(|operation| Request { operation, place: place.clone() });
         requests.push_back(of_key.collect());
     }
-    let of_kinds = examples.kinds.values().cloned();
-    let of_kinds = of_kinds.map(|operation| Request { operation, place: Place::Anywhere });
-    requests.push_back(of_kinds.collect());
-    requests.retain(|requests| !requests.is_empty());
     requests
+}
+
+fn of_kinds(examples: &Examples) -> Vec<Request> {
+    let operations = examples.kinds.values().cloned();
+    operations.map(|operation| Request { operation, place: Place::Anywhere }).collect()
 }
 
 fn of_node(node: &ServingNode, examples: &Examples) -> Vec<Request> {
@@ -198,10 +204,7 @@ impl Requests {
             tokio::time::sleep(PAUSE).await;
         }
         let unserved = self.unserved(request, from, errors);
-        let mut result = self.result();
-        // The check reports the first one, and a key says more than its kind.
-        let place = if unserved.place == Place::Anywhere { result.unserved.len() } else { 0 };
-        result.unserved.insert(place, unserved);
+        self.result().unserved.push(unserved);
         false
     }
 

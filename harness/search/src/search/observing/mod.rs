@@ -439,9 +439,10 @@ impl Observed<'_> {
                 && faults().any(|it| it.kind == kind && it.effective)
         };
         // A storm takes nodes away in many ways, so it can do without one of them.
-        let is_one_of_many = |kind: &str| {
-            scenario.family.is_storm() && (ABSENCES.contains(&kind) || kind == "restart")
-        };
+        let is_absence = |kind: &str| ABSENCES.contains(&kind) || kind == "restart";
+        let had_absence = faults().any(|it| is_absence(&it.kind) && it.effective);
+        let is_one_of_many =
+            |kind: &str| scenario.family.is_storm() && is_absence(kind) && had_absence;
         let is_tolerated =
             |kind: &str| is_cut_short(kind) || had_other_hit(kind) || is_one_of_many(kind);
 

@@ -404,10 +404,14 @@ impl Observed<'_> {
 
     /// Whether a node got a new process from a time on, whatever had ended the old one.
     fn was_restarted(&self, node: &str, since: u64) -> bool {
-        let later = self.history.nemesis().iter().filter(|event| event.time >= since);
-        let own =
-            later.flat_map(|it| FaultLine::of(it).nodes()).filter(|it| it.node() == Some(node));
-        own.flat_map(|line| line.rounds().chain([line])).any(|line| line.new_pid().is_some())
+        let mut later = self.history.nemesis().iter().filter(|event| event.time >= since);
+        later.any(|event| {
+            let own = FaultLine::of(event).nodes().filter(|line| line.node() == Some(node));
+            // The last line of a `restart` repeats its rounds, which may have come earlier.
+            let has_new_rounds = event.stage != Some(Stage::End);
+            own.flat_map(|line| line.rounds().filter(|_| has_new_rounds).chain([line]))
+                .any(|line| line.new_pid().is_some())
+        })
     }
 }
 

@@ -337,9 +337,13 @@ impl State {
     /// Remembers the first possible violation, and the first run that lacked evidence.
     fn note_unknown(&mut self, record: &Record) {
         let Some((cause, why)) = record.unknown() else { return };
+        // The run that finds an operation missing lacks evidence of it. Later ones leave it out.
+        let has_found_gap = lacking_operations(record).any(|it| !self.unsupported.contains(&it));
         let first = match cause {
             UnknownCause::PossibleViolation => &mut self.possible_violation,
-            UnknownCause::Check(name) if name == evidence::NAME => &mut self.missing_evidence,
+            UnknownCause::Check(name) if name == evidence::NAME && !has_found_gap => {
+                &mut self.missing_evidence
+            }
             UnknownCause::Check(_) => return,
         };
         first.get_or_insert_with(|| why.into());
@@ -363,10 +367,7 @@ impl State {
     /// Takes over what a run has measured or observed of the system.
     fn learn(&mut self, record: &Record) {
         self.timing.longest_wait = self.timing.longest_wait.max(record.timing.longest_wait);
-        if let Some(client) = record.setup.0.get(CLIENT).and_then(|client| client.as_str()) {
-            self.unsupported
-                .extend(record.unsupported.iter().map(|it| (it.clone(), client.into())));
-        }
+        self.unsupported.extend(lacking_operations(record));
         self.requests.extend(record.requests.clone());
         self.rare_requests.extend(record.rare_requests.clone());
         self.pointless.extend(record.pointless.clone());
@@ -469,6 +470,12 @@ impl State {
         }
         suspicions
     }
+}
+
+/// Returns the operations that the client of a run lacks, each with that client.
+fn lacking_operations(record: &Record) -> impl Iterator<Item = (String, String)> {
+    let client = record.setup.0.get(CLIENT).and_then(|client| client.as_str());
+    record.unsupported.iter().filter_map(move |name| Some((name.clone(), client?.into())))
 }
 
 /// Returns why the attempts of a run had no verdict.

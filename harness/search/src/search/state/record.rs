@@ -198,12 +198,11 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// Returns why it is unknown, also in words. None if it only found what a search has to find
-    /// out: that faults have no effect, or that a client lacks an operation.
+    /// Returns why it is unknown, also in words. None if it only found that faults have no effect,
+    /// which is what it was to find out.
     pub(crate) fn unknown(&self) -> Option<(UnknownCause, &str)> {
         let Outcome::Unknown(why) = &self.outcome else { return None };
-        let lacks_evidence = self.unknown_cause == Some(UnknownCause::Check(evidence::NAME.into()));
-        if !self.pointless.is_empty() || lacks_evidence && !self.unsupported.is_empty() {
+        if !self.pointless.is_empty() {
             return None;
         }
         Some((self.unknown_cause.clone().unwrap_or_else(|| UnknownCause::Check(why.clone())), why))

@@ -23,6 +23,7 @@ use crate::search::state::record::{
     Line, Outcome, Played, Purpose, Record, Suspicion, UnknownCause,
 };
 use crate::search::state::stalls::Stall;
+use crate::search::subject::setup::{CLIENT, Setup};
 use crate::search::{Archive, Summary};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
@@ -391,19 +392,19 @@ fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_be
 }
 
 #[test]
-fn operation_that_an_adapter_lacks_is_no_missing_evidence() {
-    let missing_evidence = |unsupported: Vec<String>| {
-        let run = Record {
-            outcome: Outcome::Unknown("no cas ever succeeded".into()),
-            unknown_cause: Some(UnknownCause::Check(evidence::NAME.into())),
-            unsupported,
-            ..record(Purpose::Baseline, &Value::Null, &[])
-        };
-        let mut state = State::default();
-        state.add(&Line::Run(Box::new(run)));
-        state.missing_evidence.is_some()
-    };
-    assert_eq!([vec![], vec!["cas".into()]].map(missing_evidence), [true, false]);
+fn only_the_run_that_finds_an_operation_missing_may_lack_evidence() {
+    let run = Line::Run(Box::new(Record {
+        outcome: Outcome::Unknown("no cas ever succeeded".into()),
+        unknown_cause: Some(UnknownCause::Check(evidence::NAME.into())),
+        setup: Setup::default().with(CLIENT, "register"),
+        unsupported: vec!["cas".into()],
+        ..record(Purpose::Baseline, &Value::Null, &[])
+    }));
+    let mut state = State::default();
+    for is_missing in [false, true] {
+        state.add(&run);
+        assert_eq!(state.missing_evidence.is_some(), is_missing);
+    }
 }
 
 #[test]

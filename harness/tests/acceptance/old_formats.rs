@@ -98,7 +98,9 @@ fn every_stored_search_opens_with_its_findings() {
             let out = format!("{name}-merged");
             check(&place, &["merge", name, "--out", &out], code, &[]);
             let read = json(&Path::new(&out).join("search.json"));
-            for key in ["conclusion", "runs", "scenarios", "coverage"] {
+            // Every violation stays, but today's rules may group them into fewer findings.
+            assert_eq!(without_findings(&read), without_findings(&stored), "{name}");
+            for key in ["runs", "scenarios", "coverage"] {
                 assert_contains(&read[key], &stored[key], name);
             }
             for key in ["fingerprint", "also", "summary", "run"] {
@@ -106,6 +108,13 @@ fn every_stored_search_opens_with_its_findings() {
             }
         }
     }
+}
+
+/// Returns the conclusion of a search without the number of its findings.
+fn without_findings(search: &Value) -> &str {
+    let conclusion = search["conclusion"].as_str().unwrap();
+    let rest = [" findings in ", " finding in "].iter().find_map(|it| conclusion.split_once(it));
+    rest.map_or(conclusion, |(_, rest)| rest)
 }
 
 #[test]

@@ -97,7 +97,17 @@ pub(super) fn headline(summary: &Summary) -> String {
         0 => String::new(),
         count => format!("; {}", counted(count, "suspicion")),
     };
-    format!("{}: {}{suspicions}", summary.system, summary.conclusion)
+    // A pass says nothing about these, so it must not be quoted without them.
+    let unplayed = never_played(summary).filter(|_| summary.exit_code == ExitCode::Valid);
+    let unplayed = unplayed.map(|it| format!("; never played: {it}")).unwrap_or_default();
+    format!("{}: {}{suspicions}{unplayed}", summary.system, summary.conclusion)
+}
+
+/// Names the families of which no scenario was played, if there are any.
+fn never_played(summary: &Summary) -> Option<String> {
+    let unplayed = summary.coverage.iter().filter(|it| it.played == 0);
+    let families = Vec::from_iter(unplayed.map(|it| it.family));
+    (!families.is_empty()).then(|| families.join(", "))
 }
 
 fn in_markdown(compared: &Compared<'_, Summary>) -> String {
@@ -131,9 +141,7 @@ fn sections(summary: &Summary) -> Vec<Section<'_>> {
 fn failure_sections(summary: &Summary) -> Vec<Section<'_>> {
     let mut sections = Vec::from_iter(findings(summary).map(|it| Section { listing: None, ..it }));
     sections.push(suspicions(summary));
-    let unplayed = summary.coverage.iter().filter(|it| it.played == 0);
-    let unplayed = Vec::from_iter(unplayed.map(|it| it.family)).join(", ");
-    let items = Vec::from_iter((!unplayed.is_empty()).then(|| plain(unplayed)));
+    let items = Vec::from_iter(never_played(summary).map(plain));
     sections.push(Section { title: "Never played".into(), items, listing: None });
     sections.retain(|section| !section.items.is_empty());
     sections

@@ -35,22 +35,7 @@ pub(crate) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     }
 
     let new = if groups.iter().any(|it| it.is_known(known)) { "new " } else { "" };
-    (ExitCode::Valid, format!("no {new}violation in {played}{}", never_played(state)))
-}
-
-/// Names the families of which no scenario was played, because a pass says nothing about those.
-fn never_played(state: &State) -> String {
-    let mut families = BTreeSet::from_iter(state.scenarios.values().map(|plays| plays.family));
-    for plays in state.scenarios.values().filter(|plays| plays.complete > 0) {
-        families.remove(&plays.family);
-    }
-    if families.is_empty() {
-        return String::new();
-    }
-    format!(
-        "; never played: {}",
-        Vec::from_iter(families.into_iter().map(Family::label)).join(", ")
-    )
+    (ExitCode::Valid, format!("no {new}violation in {played}"))
 }
 
 /// Returns the count in words: `2 findings`. Groups with one title are variants of one finding.

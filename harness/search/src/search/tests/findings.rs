@@ -217,17 +217,6 @@ fn stalls_that_break_no_guarantee_are_grouped_by_their_error_and_not_by_their_fa
 }
 
 #[test]
-fn pass_names_the_families_that_were_never_played() {
-    let mut state = State::default();
-    let families = [(Family::Storm, "a"), (Family::Rest, "b"), (Family::Hook, "c")];
-    state.add(&Line::Scenarios(families.map(|(family, name)| (family, name.into())).into()));
-    let scenarios = vec![Played { name: "a".into(), ..Played::default() }];
-    state.add(&Line::Run(Box::new(Record { scenarios, ..record(EXPLORE, &Value::Null, &[]) })));
-    let conclusion = conclude(&state, &[], &Known::default()).1;
-    assert_eq!(conclusion, "no violation in 1 of 3 scenarios; never played: rests, hooks");
-}
-
-#[test]
 fn message_that_the_run_without_faults_logs_too_is_no_suspicion_in_any_order() {
     let run = |purpose, groups: &[&str]| {
         let mut run = record(purpose, &workload(&[]), &[]);

@@ -6,7 +6,7 @@ use std::process::Output;
 use rustix::process::Signal;
 use serde_json::Value;
 use test_support::scheduler::{CLUSTER, Permit};
-use test_support::{Place, check, expect, has_namespaces, installed, signal};
+use test_support::{Place, check, expect, has_namespaces, installed, samples_of, signal};
 
 use crate::sequences::store;
 
@@ -91,6 +91,12 @@ fn correct_store_passes_unless_a_shard_is_missing() {
     let words = ["PASS  store: no violation", "`disk` is omitted", "one node was tested"];
     expect(&place, &search_to_a_conclusion(&place, "--shard=1/2"), 0, &words);
     check(&place, &["merge", "search", "--out", "whole"], 3, &["no results of 1 shard"]);
+}
+
+#[test]
+fn pass_names_the_families_that_were_never_played() {
+    let words = ["PASS  raft: no violation in 4 of 326 scenarios; never played: crash points,"];
+    check(&samples_of("a79d9cbd"), &["merge", "a79d9cbd/raft", "--out", "whole"], 0, &words);
 }
 
 #[test]

@@ -47,8 +47,11 @@ pub(crate) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
 
 /// Gives the groups with one cause the same title. They stay separate, as variants.
 fn give_titles(groups: &mut [Group], all: &[Group], known: &Known) {
-    let (mut variants, mut leading) = (Vec::new(), Vec::<usize>::new());
+    // Each variant has the place of its host. The other groups get their titles first.
+    let mut variants = Vec::new();
+    let mut leading = Vec::<usize>::new();
     for place in 0..groups.len() {
+        // Of two groups that always come together, the earlier one is the host.
         let accompanied = |other: &usize| {
             let is_mutual = accompanies(&groups[*other], &groups[place], all, known);
             accompanies(&groups[place], &groups[*other], all, known)

@@ -91,7 +91,9 @@ fn additions(writer: &Writer<'_>) -> Vec<(String, Vec<Rule>)> {
 /// itself takes the nodes through recoveries, catch-ups and elections. Its waits for operations run
 /// side by side, so one that never comes costs no time.
 fn at_crash_points(writer: &Writer<'_>, plain: &[Rule], points: &[CrashPoint]) -> Vec<Scenario> {
-    let (mut crashes, mut power_losses, mut holds) = (Vec::new(), Vec::new(), Vec::new());
+    let mut crashes = Vec::new();
+    let mut power_losses = Vec::new();
+    let mut holds = Vec::new();
     for (place, point) in points.iter().enumerate() {
         if points[..place].iter().any(|earlier| earlier.is_like(point)) {
             continue;

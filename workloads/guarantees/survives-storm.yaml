@@ -84,6 +84,21 @@ faults:
       - { for: 400ms, next: 0s, disk: { node: all, on: fsync, error: EIO } }
       - { wait: 300ms, until: { served: { writes: 3 } } }
       - { for: 500ms, power_loss: all }
+  # Members change as the leader loses its followers, so the old and the new voters may disagree.
+  - after: recovery
+    every: 6s
+    during: 0s..100s
+    needs: [survives-member-changes]
+    sequence:
+      - name: { old: leader, one: follower, other: follower }
+        for: 1s
+        next: 0s
+        partition: { grudge: { $one: $old, $other: $old }, direction: both }
+      - for: 1s
+        one_of:
+          - { weight: 2, members: { replace: $one, by: any spare } }
+          - members: { replace: $old, by: any spare }
+          - members: { promote: any spare }
 
   # A stuck replica harms nobody while the others are a majority. So each node is needed once.
   - after: recovery

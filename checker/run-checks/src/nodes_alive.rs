@@ -72,8 +72,8 @@ fn exits<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Blamed {
     exits
 }
 
-/// Counts the exits that a restart policy allows, by node and status, because a pass must not hide
-/// them.
+/// Counts the exits that a restart policy or a change of members allows, by node and status,
+/// because a pass must not hide them.
 fn supervised_exits<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Option<String> {
     let mut counts = BTreeMap::<_, usize>::new();
     for exit in exemptions.processes.all_exits(history).filter(Symptom::is_supervised) {
@@ -87,7 +87,7 @@ fn supervised_exits<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Op
     for ((node, status), count) in counts {
         words.push(format!("{} of {node} ({status})", counted(count, "exit")));
     }
-    Some(format!("`restart` allowed {}", words.join(", ")))
+    Some(format!("expected {}", words.join(", ")))
 }
 
 /// Returns the starts that failed, and those that were only late.

@@ -7,8 +7,8 @@ use checker_run_checks::consensus::{
 };
 use checker_run_checks::{
     availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
-    guarantees, invariants, messages_per_operation, node_logs, nodes_alive, operations, progress,
-    recovery, run_complete, warnings,
+    guarantees, invariants, members_agree, messages_per_operation, node_logs, nodes_alive,
+    operations, progress, recovery, run_complete, warnings,
 };
 use checker_timeline::host;
 
@@ -102,6 +102,9 @@ pub(super) static CHECKS: &[Row] = &[
         .cause(3),
     row(When::Run(&[convergence::NAME]), &OfRun(|i, run| convergence::check(i.history, &run.host)),
         Class::Lag, LOOK_UP),
+    row(When::Run(&[members_agree::NAME]),
+        &OfRun(|i, run| members_agree::check(i.history, &run.host)), Class::Divergence,
+        "compare `members.list` in the system file with the logs of the nodes"),
     row(When::Run(&[faults_effective::NAME]), &OfRun(runs::faults_effective),
         Class::Evidence, "lengthen the fault, aim it at a busy node, or repeat with --retries")
         .cause(6),

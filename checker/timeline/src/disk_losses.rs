@@ -15,9 +15,12 @@ pub fn disk_losses(history: &History) -> Vec<(&str, RangeInclusive<u64>)> {
         }
     }
     let mut losses = Vec::new();
-    for lines in faults.values().filter(|lines| Effect::LosesDurableData.starts_with(&lines[0].f)) {
+    for lines in faults.values() {
+        let loses_data = Effect::LosesDurableData.starts_with(&lines[0].f);
         let during = lines[0].time..=lines[lines.len() - 1].time;
         let nodes = lines.iter().flat_map(|line| FaultLine::of(line).nodes());
+        // A node that joins the cluster again begins with an empty disk.
+        let nodes = nodes.filter(|line| loses_data || line.aside().is_some());
         let names = nodes.filter_map(|line| line.node());
         losses.extend(names.map(|name| (name, during.clone())));
     }

@@ -12,8 +12,8 @@ use checker::report::WarningKind;
 use checker::run_checks::consensus::{disk_repairs, follower_reads, split_votes, wire_leaders};
 use checker::run_checks::{
     convergence, durable_copies, evidence, faults_effective, final_reads, guarantees, invariants,
-    messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
-    skipped_checks,
+    members_agree, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
+    run_complete, skipped_checks,
 };
 use checker::timeline::host;
 use checker::verdict::ExitCode;
@@ -262,6 +262,7 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
         "The cluster recovered soon after its faults (`recovers_within`, `recovers_to`).",
     ),
     (convergence::NAME, "In the end, every member has the whole log."),
+    (members_agree::NAME, "After a change of members, all of them list the same members."),
     (progress::NAME, "Operations succeeded while a majority was healthy."),
     (host::NAME, "The host was fast enough that delays can be attributed to the system."),
     (split_votes::NAME, "Split votes occurred as often as the workload expects."),

@@ -29,8 +29,6 @@ pub struct NodeStart<'a> {
     pub incarnation: u64,
     /// Whether the node runs the next version.
     pub upgraded: bool,
-    /// Whether it has joined an existing cluster.
-    pub joins: bool,
     /// The node from which an operator forms the cluster anew with this start.
     pub bootstrap: Option<&'a str>,
     /// What the node has in memory since its last power failure, if the kernel can separate that.

@@ -9,6 +9,7 @@ pub mod http;
 mod launch;
 pub mod load;
 pub mod maelstrom;
+mod membership;
 mod outcome;
 pub mod raft;
 mod setup;
@@ -19,9 +20,12 @@ pub mod transcript;
 
 pub use self::client::Client;
 pub use self::launch::{Launch, NodeStart, Program, RestartPolicy, Stop};
+pub use self::membership::{ClosedNodes, Membership};
 pub use self::outcome::{Ending, Outcome};
 pub use self::setup::Setup;
-pub use self::status::{KnownLeader, LogEnds, Members, ReadCounts, StateDigest, Status};
+pub use self::status::{
+    KnownLeader, LogEnds, MemberChange, Members, ReadCounts, StateDigest, Status,
+};
 pub use self::system::{
-    HookFailure, LogRule, MemberChange, Monitor, Operator, Refusal, Roster, SetupError, System,
+    HookFailure, LogRule, Monitor, Operator, Refusal, Roster, SetupError, System,
 };

@@ -8,6 +8,8 @@ use faultline_os::processes::Programs;
 use faultline_os::spawner::Spawner;
 use faultline_spec::workload::Workload;
 
+use crate::Membership;
+
 /// What a system needs to know of its run.
 #[derive(Clone, Copy)]
 pub struct Setup<'a> {
@@ -20,6 +22,7 @@ pub struct Setup<'a> {
     pub directory: &'a RunDirectory,
     pub recorder: &'a Arc<Recorder>,
     pub spawner: &'a Spawner,
+    pub membership: &'a Membership,
     /// Whether the data directories hold a prepared cluster.
     pub is_prepared: bool,
     /// Whether the doctor runs the steps of `setup`, so that it can show them.

@@ -1,5 +1,6 @@
 //! The status that a node reports: its role, its log, the members and a digest of its state.
 
+use std::fmt;
 use std::time::Duration;
 
 /// The status of a node, as it reports it.
@@ -63,6 +64,36 @@ impl Members {
     pub fn contains(&self, node: &str) -> bool {
         [&self.voters, &self.outgoing, &self.learners].into_iter().flatten().any(|id| id == node)
     }
+
+    /// Whether a node is what a change should make of it.
+    pub fn shows(&self, change: MemberChange, node: &str) -> bool {
+        match change {
+            MemberChange::Add => self.contains(node),
+            MemberChange::Promote => self.voters.iter().any(|voter| voter == node),
+            MemberChange::Demote => self.learners.iter().any(|learner| learner == node),
+            MemberChange::Remove => !self.contains(node),
+        }
+    }
+}
+
+impl fmt::Display for Members {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "voters {}", self.voters.join(" "))?;
+        if !self.learners.is_empty() {
+            write!(f, " and learners {}", self.learners.join(" "))?;
+        }
+        Ok(())
+    }
+}
+
+/// A change of one member. It is displayed as its key in a system file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub enum MemberChange {
+    Add,
+    Promote,
+    Demote,
+    Remove,
 }
 
 /// Counts of reads on the optional read paths.

@@ -18,6 +18,9 @@ use super::system_file::FaultCommands;
 use super::system_file::suite::InstalledSuite;
 use super::system_file::{Runbook, Sampler, SystemFromFile};
 
+/// How long a node may take to report its status.
+const STATUS_LIMIT: Duration = Duration::from_secs(1);
+
 /// A system under test.
 #[async_trait]
 pub trait System: Debug + Send + Sync {
@@ -205,15 +208,10 @@ pub trait System: Debug + Send + Sync {
         Err(HookFailure::NotApplied(format!("there is no hook `{name}`")))
     }
 
-    /// Asks a node to add another to the members, or to remove it. Returns the response as
-    /// evidence, or why the change was not made.
-    async fn change_member(
-        &self,
-        _change: MemberChange,
-        _member: &str,
-        _through: &str,
-    ) -> Result<String, String> {
-        Err("the system does not support changing individual members".into())
+    /// Asks a node who the members are.
+    async fn members(&self, node: &str) -> Result<Members, String> {
+        let status = self.monitor(node).status(STATUS_LIMIT).await;
+        status.and_then(|status| status.members).ok_or_else(|| "no response".into())
     }
 
     /// Returns the commands that inject faults into an existing cluster. None if the
@@ -295,13 +293,6 @@ pub enum HookFailure {
     /// It was sent and got no response, so it may have taken effect.
     #[error("{0}")]
     OutcomeUnknown(String),
-}
-
-/// A change of one member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MemberChange {
-    Add,
-    Remove,
 }
 
 /// Why nodes that are ready did not become one system.

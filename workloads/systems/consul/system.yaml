@@ -25,7 +25,7 @@ node:
         "node_name": "{{ node.name }}",
         "bind_addr": "{{ node.address }}",
         "client_addr": "{{ node.address }}",
-        "bootstrap_expect": {{ nodes | length }},
+        "bootstrap_expect": {{ 0 if node.joins else nodes | length }},
         "retry_join": {{ peers | map(attribute='address') | list | tojson }},
         "retry_interval": "200ms",
         "performance": { "raft_multiplier": 1 },
@@ -58,6 +58,20 @@ leader:
 digest:
   http: { url: "http://{{ node.address }}:8500/v1/kv/?recurse&stale" }
   value: text if status == 200 or status == 404 and not text else none
+
+# A new server joins by itself, and autopilot gives it a vote. One that runs has to leave by itself,
+# or else the leader adds it again.
+members:
+  list:
+    http: { url: "http://{{ node.address }}:8500/v1/operator/raft/configuration?stale" }
+    voter: member.name in body.Servers | selectattr("Voter") | map(attribute="Node")
+    learner: member.name in body.Servers | map(attribute="Node")
+  remove:
+    http:
+      method: PUT
+      url: >-
+        http://{{ member.address ~ ':8500/v1/agent/leave' if member.runs
+        else node.address ~ ':8500/v1/agent/force-leave/' ~ member.name }}
 
 links: { read: hashicorp-raft }
 

@@ -79,6 +79,13 @@ digest:
 # A member is found by its address, because it has no name until it has started. Before 3.5 the
 # list may be stale, so a member with a name is the removed one, not the one being added.
 members:
+  list:
+    http: { method: POST, url: "http://{{ node.address }}:2379/v3/cluster/member/list", json: {} }
+    voter: >-
+      ["http://" ~ member.address ~ ":2380"]
+      in body.members | rejectattr("isLearner") | map(attribute="peerURLs")
+    learner: >-
+      ["http://" ~ member.address ~ ":2380"] in body.members | map(attribute="peerURLs")
   id:
     http:
       method: POST
@@ -95,7 +102,10 @@ members:
     http:
       method: POST
       url: "http://{{ node.address }}:2379/v3/cluster/member/add"
-      json: { peerURLs: ["http://{{ member.address }}:2380"] }
+      json: { peerURLs: ["http://{{ member.address }}:2380"], isLearner: true }
+    when: status == 200
+  promote:
+    http: { method: POST, url: "http://{{ node.address }}:2379/v3/cluster/member/promote", json: { ID: "{{ id }}" } }
     when: status == 200
 
 transfer:

@@ -1,5 +1,5 @@
 """Removes a server from JetStream: remove.py ADDRESS NAME. Asks the node at the address, and fails
-unless the server is no member afterwards, under its first name or its new one."""
+unless the server is no member afterwards."""
 
 import hashlib
 import json
@@ -32,6 +32,6 @@ address, name = sys.argv[1:]
 try:
     node = socket.create_connection((address, 4222)).makefile("rwb")
     node.write(b'CONNECT {"verbose":false,"user":"operator","pass":"trial"}\r\n')
-    print(remove(name), remove(name + "-new"), sep=", ")
+    print(remove(name))
 except OSError as failure:
     sys.exit(str(failure))

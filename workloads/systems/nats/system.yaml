@@ -16,7 +16,7 @@ node:
   version: [--version]
   working_directory: "{{ node.data }}"
   arguments:
-    - "--server_name={{ node.name }}{{ '-new' if node.joins and with.new_name else '' }}"
+    - "--server_name={{ node.name }}{{ '-new' * node.generation if with.new_name else '' }}"
     - "--addr={{ node.address }}"
     - --port=4222
     - --http_port=8222
@@ -38,11 +38,10 @@ leader:   # of the stream; before the first client has created that, of all meta
   leads: >-
     node.name == (body.account_details[0].stream_detail[0].cluster.leader if body.streams
     else body.meta_cluster.leader) | replace("-new", "")
-members:   # a run can replace each node once, because there is one new name for it
+members:   # a new server joins by itself
   remove:
-    command: [python3, "{{ here }}/remove.py", "{{ node.address }}", "{{ member.name }}"]
+    command: [python3, "{{ here }}/remove.py", "{{ node.address }}", "{{ member.name }}{{ '-new' * member.generation if with.new_name else '' }}"]
     when: exit == 0
-  add: { tcp: { port: 4222 } }   # a new server joins by itself
 search: { damage: "**" }
 clients:   # Python starts faster with -S, and an adapter restarts after each timeout
   register:

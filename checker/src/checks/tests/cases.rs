@@ -147,8 +147,18 @@ fn of_nodes() -> Vec<Case> {
         named("invariants", r#"! invariants {"a":{"evaluations":<1|0>}}"#).unknown(),
         named("disk-repairs", damage).traces("n1.2 1 repair 4 1@1 a n1"),
         named("convergence", &logs.replace('@', r#"{"last":9,"commit":<9|8>}"#)),
+        named("members-agree", &lists(r#"["n1","n2"]"#, r#"<["n1","n2"]|["n2"]>"#)),
+        named("members-agree", &lists(r#"<["n1","n2"]|["n2"]>"#, r#"<["n1","n2"]|["n2"]>"#))
+            .unknown(),
         named("durable-copies", &copies).expect("copies", json!(1)),
     ]
+}
+
+/// Writes the lists of two members, given their voters.
+fn lists(of_n1: &str, of_n2: &str) -> String {
+    let [n1, n2] = [of_n1, of_n2].map(|it| format!(r#"{{"voters":{it},"learners":[]}}"#));
+    let nodes = format!(r#"{{"n1":{n1},"n2":{n2}}}"#);
+    format!(r#"! members-listed {{"nodes":{nodes},"expected":["n1","n2"],"waited_ns":0}}"#)
 }
 
 fn of_service() -> Vec<Case> {

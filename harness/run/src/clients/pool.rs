@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
 use faultline_base::recorder::Recorder;
-use faultline_systems::Client;
+use faultline_systems::{Client, Membership};
 
 use super::acknowledged::Acknowledged;
 use super::drain_progress::DrainProgress;
@@ -24,8 +24,9 @@ pub struct ClientPool {
     pub recorder: Arc<Recorder>,
     /// Opens the connections of a client process, given its number.
     pub connect: Connect,
-    /// The nodes that serve clients.
+    /// The nodes that serve clients while they are members.
     pub names: Vec<String>,
+    pub(crate) membership: Membership,
     /// The next unused process number.
     pub next_process: Arc<AtomicU64>,
     /// What clients changed last.
@@ -55,6 +56,7 @@ impl ClientPool {
             recent_writes,
             acknowledged,
             drain_progress,
+            membership: Membership::default(),
             router: None,
             steering: Arc::default(),
             undelivered: Arc::default(),

@@ -11,7 +11,7 @@ use faultline_base::random::{Random, stream};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Action, Operation, SessionAction};
 use faultline_spec::workload::{Routing, Workload};
-use faultline_systems::{Client, Ending, Outcome};
+use faultline_systems::{Client, ClosedNodes, Ending, Outcome};
 use tokio::time::Instant;
 
 use super::acknowledged::Acknowledged;
@@ -39,6 +39,9 @@ pub struct ClientProcess {
     timeout: Duration,
     pub(super) retry_for: Option<Duration>,
     nodes: Vec<String>,
+    closed_nodes: ClosedNodes,
+    /// The indexes of the nodes that take clients.
+    open: Vec<usize>,
     /// Index of the node for the next attempt.
     target: usize,
     /// The indexes of the nodes that it has asked.
@@ -92,12 +95,14 @@ impl ClientProcess {
         let nodes = pool.names.clone();
         let work = &workload.workload;
         let may_lag = work.is_eventual() || work.kind.profile().is_log;
-        Self {
+        let mut process = Self {
             recorder: pool.recorder.clone(),
             client: (pool.connect)(index),
             routing: workload.routing(),
             timeout: workload.clients.timeout,
             retry_for: workload.clients.retry_for,
+            closed_nodes: pool.membership.closed_nodes(),
+            open: (0..nodes.len()).collect(),
             target: index % nodes.len(),
             used: BTreeSet::new(),
             home: index % nodes.len(),
@@ -127,7 +132,37 @@ impl ClientProcess {
             memory: Memory::new(workload),
             leases: Leases::new(workload.provokes_refusals()),
             next_number: 0,
+        };
+        process.find_home();
+        process
+    }
+
+    /// Spreads the clients evenly over the members, if those have changed. Returns whether this
+    /// client has another node now.
+    fn find_home(&mut self) -> bool {
+        let Some(closed) = self.closed_nodes.changed() else { return false };
+        let open = (0..self.nodes.len()).filter(|node| !closed.contains(&self.nodes[*node]));
+        let open = Vec::from_iter(open);
+        if open.is_empty() {
+            return false;
         }
+        self.open = open;
+        let own = self.index % self.nodes.len();
+        let home =
+            if self.open.contains(&own) { own } else { self.open[self.index % self.open.len()] };
+        let has_moved = std::mem::replace(&mut self.home, home) != home;
+        if has_moved && self.routing == Routing::Pinned || !self.open.contains(&self.target) {
+            self.target = home;
+        }
+        if !self.open.contains(&self.leader) {
+            self.leader = home;
+        }
+        has_moved
+    }
+
+    /// Returns the node after this one that takes clients.
+    fn node_after(&self, node: usize) -> usize {
+        self.open.iter().copied().find(|open| *open > node).unwrap_or(self.open[0])
     }
 
     /// Connects to the first node, where that takes long.
@@ -272,6 +307,10 @@ impl ClientProcess {
 
     /// Makes the node for an operation the target, and returns its index.
     fn choose_node(&mut self, operation: &Operation) -> usize {
+        if self.find_home() && self.routing == Routing::Pinned {
+            // Its guarantees as a session hold on one node only.
+            self.crash();
+        }
         self.lacks_leader = false;
         match self.routing {
             // Some brokers know a delivery on its own connection only.
@@ -291,7 +330,7 @@ impl ClientProcess {
     }
 
     fn turn_to_any(&mut self) {
-        self.target = self.random.below(self.nodes.len() as u64) as usize;
+        self.target = self.open[self.random.below(self.open.len() as u64) as usize];
     }
 
     /// Whether operations have gone unserved for as long as `reroute_after` allows.
@@ -316,7 +355,7 @@ impl ClientProcess {
             Routing::Pinned if self.may_miss_leader(operation, outcome) => {
                 // Its guarantees as a session hold on one node only.
                 self.crash();
-                self.target = (first + 1) % self.nodes.len();
+                self.target = self.node_after(first);
             }
             Routing::Pinned => self.target = first,
             Routing::Near if !is_read(operation) => {
@@ -446,7 +485,7 @@ impl ClientProcess {
         match (named, outcome.ending) {
             (Some(leader), _) => self.target = leader,
             (None, Ending::Responded) => {}
-            (None, _) => self.target = (self.target + 1) % self.nodes.len(),
+            (None, _) => self.target = self.node_after(self.target),
         }
     }
 

@@ -49,7 +49,8 @@ impl Cluster {
 
     /// Returns a node that is down or has exited, with the end of its log.
     pub(crate) fn exited_node(&self) -> Option<(String, String)> {
-        let (name, node) = self.nodes.iter().find(|(_, node)| match &node.state {
+        let mut members = self.nodes.iter().filter(|(name, _)| !self.stays_down(name));
+        let (name, node) = members.find(|(_, node)| match &node.state {
             State::Down => true,
             other => other.process().is_some_and(|process| process.status().borrow().is_some()),
         })?;
@@ -78,6 +79,10 @@ impl Cluster {
         early: Option<&EarlyWatch>,
     ) -> anyhow::Result<Vec<(String, Process)>> {
         let mut waiting = self.order.clone();
+        waiting.retain(|(name, _)| !self.stays_down(name));
+        for (_, after) in &mut waiting {
+            after.retain(|name| !self.stays_down(name));
+        }
         // One node may get ready only after the start of a node that waits for another. So all are
         // awaited at once.
         let mut awaited = JoinSet::new();

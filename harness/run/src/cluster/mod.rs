@@ -40,7 +40,7 @@ use faultline_net::Links;
 use faultline_os::disk::{FileCalls, LossyDisks};
 use faultline_os::processes::{Family, Memory};
 use faultline_os::spawner::Spawner;
-use faultline_systems::System;
+use faultline_systems::{Membership, System};
 use rustix::process::Signal;
 use tokio::sync::mpsc;
 
@@ -130,8 +130,6 @@ struct Node {
     unsupported: lossyfs::Unsupported,
     /// Whether the node is started as the next version.
     upgraded: bool,
-    /// Whether it was added to the members while the others ran.
-    joins: bool,
 }
 
 /// What the nodes run on.
@@ -145,6 +143,7 @@ pub enum Platform {
 /// The processes of a run.
 pub struct Cluster {
     system: Arc<dyn System>,
+    membership: Membership,
     directory: RunDirectory,
     /// The start of the run on the monotonic clock.
     epoch: u64,
@@ -193,6 +192,7 @@ impl Cluster {
         let order = system.start_order().unwrap_or_else(together);
         Self {
             system,
+            membership: Membership::default(),
             directory,
             epoch,
             links,
@@ -220,6 +220,10 @@ impl Cluster {
     pub(crate) fn checking_logs(mut self, recorder: &Arc<Recorder>) -> Self {
         self.recorder = Some(recorder.clone());
         self
+    }
+
+    pub(crate) fn with_membership(self, membership: &Membership) -> Self {
+        Self { membership: membership.clone(), ..self }
     }
 
     /// Sets the deliberate defect of the harness, if any.
@@ -284,9 +288,25 @@ impl Cluster {
         self.node_mut(name).upgraded = upgraded;
     }
 
-    /// Notes that a node was added to the members while the others ran.
-    pub(crate) fn set_joining(&mut self, name: &str) {
-        self.node_mut(name).joins = true;
+    pub(crate) fn is_upgraded(&self, name: &str) -> bool {
+        self.nodes[name].upgraded
+    }
+
+    /// Whether a node stays down until an operator adds it. A server with a system file may refuse
+    /// to run as no member, or join by itself. The reference node waits.
+    pub(crate) fn stays_down(&self, name: &str) -> bool {
+        self.system.system_file().is_some() && self.membership.has_left(name)
+    }
+
+    /// Whether a node has run since its data was last set aside.
+    pub(crate) fn has_data(&self, name: &str) -> bool {
+        self.directory.data(name).exists()
+    }
+
+    /// Returns the last message in the log of a node.
+    pub(crate) fn last_words(&self, name: &str) -> String {
+        let log = self.directory.log(name, self.incarnation(name));
+        recovery::last_messages(&log).last().cloned().unwrap_or_default()
     }
 
     /// Whether the process of a node runs the binary that it was started with.

@@ -151,7 +151,7 @@ impl Process {
             configuration,
             fate: fate.clone(),
             control: Control::Kernel(pid, spawner.ledger().clone(), fate.family.clone()),
-            is_first_start: incarnation == 1,
+            is_first_start: false,
             is_ready: false,
             status,
             sidecars: Vec::new(),
@@ -211,7 +211,7 @@ impl Process {
             fate,
             status: process.status.clone(),
             control: Control::Simulated(process),
-            is_first_start: incarnation == 1,
+            is_first_start: false,
             is_ready: false,
             sidecars: Vec::new(),
         }

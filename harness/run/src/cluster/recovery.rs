@@ -110,7 +110,7 @@ impl Cluster {
 
 /// Returns the end of a log. A server may log a line for each connection that it closes, so a burst
 /// is one message: adjacent lines that differ only in numbers, and not in their timestamp.
-fn last_messages(log: &Path) -> Vec<String> {
+pub(super) fn last_messages(log: &Path) -> Vec<String> {
     let words = |line: &str| line.replace(|c: char| c.is_ascii_digit(), "");
     let stamp = |line: &str| String::from_iter(line.chars().take("2000-01-01 00:00:00".len()));
     let is_burst = |a: &String, b: &String| stamp(a) == stamp(b) && words(a) == words(b);

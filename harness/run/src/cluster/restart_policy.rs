@@ -18,12 +18,18 @@ impl Cluster {
     /// Whether the policy starts the node again after this exit, of itself or of a sidecar.
     pub(crate) fn restarts_after(&self, exit: &Exit) -> bool {
         let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
-        self.system.restart_policy(node).restarts_after(&exit.status)
+        self.system.restart_policy(node).restarts_after(&exit.status) && !self.is_outside(exit)
     }
 
-    /// Whether the policy allows the exit, so that it is no violation.
+    /// Whether the exit is no violation: the policy allows it, or the node is no member.
     pub(crate) fn is_supervised(&self, exit: &Exit) -> bool {
         let cause = exit.output.crash.cause.unwrap_or_else(|| EndCause::of_status(&exit.status));
-        self.restarts_after(exit) && cause == EndCause::Deliberate
+        (self.restarts_after(exit) || self.is_outside(exit)) && cause == EndCause::Deliberate
+    }
+
+    /// Many servers exit when they learn that they are removed, or until they are added.
+    fn is_outside(&self, exit: &Exit) -> bool {
+        let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
+        self.system.system_file().is_some() && self.membership.is_outside(node)
     }
 }

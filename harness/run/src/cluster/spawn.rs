@@ -16,10 +16,10 @@ impl Cluster {
         self.await_last_processes(name).await?;
         self.links.power_on(name); // Commands of `before_start` may need peers.
         let memory = self.prepare_memory(name);
-        let Node { upgraded, joins, .. } = self.nodes[name];
+        let Node { upgraded, .. } = self.nodes[name];
         let bootstrap = self.bootstrap.as_deref();
         let memory = memory.as_ref();
-        let start = NodeStart { node: name, incarnation, upgraded, joins, bootstrap, memory };
+        let start = NodeStart { node: name, incarnation, upgraded, bootstrap, memory };
         let log = self.directory.log(name, incarnation);
         let exits = self.exits.clone();
 

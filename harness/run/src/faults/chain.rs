@@ -20,7 +20,8 @@ type Occurrences = Vec<(OccurrenceTask, Occurrence)>;
 pub(super) async fn follow(mut chain: Occurrences, wait: RecoveryWait) {
     let mut failovers = Vec::new();
     while let Some((_, first)) = chain.first() {
-        let length = chain.iter().take_while(|(_, it)| it.turn() == first.turn()).count();
+        let of_turn = chain.iter().take_while(|(_, it)| it.turn() == first.turn());
+        let length = if first.storm.is_some() { of_turn.count() } else { 1 };
         let mut turn = Vec::from_iter(chain.drain(..length));
         let is_last = chain.is_empty();
         let goes_on = if turn[0].1.storm.is_some() {

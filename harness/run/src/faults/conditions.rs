@@ -15,18 +15,18 @@ use crate::cluster::Cluster;
 impl FaultInjector {
     /// The nodes that run and reach each other, as far as we know.
     pub(crate) fn connected_majority(&self) -> Vec<String> {
-        self.damage().connected(&self.system.layout)
+        self.damage().connected(&self.system.layout())
     }
 
     /// The nodes that run and whose links no fault touches.
     pub(crate) fn untouched_majority(&self) -> Vec<String> {
-        self.damage().untouched(&self.system.layout)
+        self.damage().untouched(&self.system.layout())
     }
 
     /// The nodes that have to serve, because no active fault touches them or keeps them from a
     /// majority. They may be down all the same.
     pub(crate) fn expected_nodes(&self) -> Vec<String> {
-        let layout = &self.system.layout;
+        let layout = &self.system.layout();
         let damage = self.active.iter().fold(Damage::default(), |sum, it| sum.with(&it.damage));
         let mut nodes = damage.untouched(layout);
         if !self.must_serve_with(&nodes) {
@@ -54,7 +54,7 @@ impl FaultInjector {
             return false;
         }
 
-        let layout = &self.system.layout;
+        let layout = &self.system.layout();
         let voters = layout.voters().len();
         let untouched_voters = self.voters_among(untouched);
         let lacks_majority = untouched_voters * 2 <= voters;
@@ -73,7 +73,7 @@ impl FaultInjector {
 
     /// Counts the voters among these nodes.
     fn voters_among(&self, nodes: &[String]) -> usize {
-        nodes.iter().filter(|node| self.system.layout.votes(node)).count()
+        nodes.iter().filter(|node| self.system.layout().votes(node)).count()
     }
 
     /// The processes of the nodes.
@@ -86,7 +86,7 @@ impl FaultInjector {
         let mut running = self.system.cluster.running();
         let starting = self.system.cluster.starting().names();
         running.retain(|name| !starting.contains(name));
-        let down = self.system.layout.nodes.iter().filter(|name| !running.contains(name)).cloned();
+        let down = self.system.layout().nodes.into_iter().filter(|name| !running.contains(name));
         let dead = Damage { down: down.collect(), ..Damage::default() };
         let active = self.active.iter().map(|active| &active.damage);
         active.chain(self.under_way.values()).fold(dead, |sum, damage| sum.with(damage))
@@ -97,7 +97,7 @@ impl FaultInjector {
     pub(super) fn beyond_budget(&self, more: &Damage) -> Option<String> {
         let voters = match self.members() {
             Some(members) => members.voters,
-            None => self.system.layout.voters(),
+            None => self.system.membership.members().voters,
         };
         let sum = self.damage().with(more);
         let whole = sum.whole(&voters).len();
@@ -144,6 +144,9 @@ impl FaultInjector {
         self.count_writes_while_stopped();
         self.disk_use.observe(&self.system);
         self.last_members = self.members();
+        if let Some(members) = &self.last_members {
+            self.system.membership.follow(members);
+        }
 
         let conditions = self.current_conditions();
         if conditions != self.conditions {
@@ -163,8 +166,11 @@ impl FaultInjector {
 
     /// Builds the value of a `conditions` line.
     fn current_conditions(&self) -> Value {
-        let layout = &self.system.layout;
-        let damage = self.damage();
+        let layout = &self.system.layout();
+        let mut damage = self.damage();
+        // A node that is no member is missed only while it may have a vote.
+        let may_vote = self.system.membership.quorums().concat();
+        damage.down.retain(|node| layout.is_member(node) || may_vote.contains(node));
         let (client_links, node_links): (BTreeSet<_>, BTreeSet<_>) =
             damage.impaired.into_iter().partition(|(from, to)| from == CLIENTS || to == CLIENTS);
         let clients_impaired: BTreeSet<String> = client_links
@@ -200,9 +206,9 @@ impl FaultInjector {
         match stable_members {
             Some(Members { voters, outgoing, .. }) if outgoing.is_empty() => json!([voters]),
             Some(Members { voters, outgoing, .. }) => json!([voters, outgoing]),
-            // A custom system does not report its members, and they never change.
+            // Other systems do not report their members in a status.
             None if !self.system.system.follows_node_contract() => {
-                json!([self.system.layout.voters()])
+                json!(self.system.membership.quorums())
             }
             None => Value::Null,
         }

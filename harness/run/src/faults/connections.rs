@@ -28,7 +28,8 @@ impl Inject for Connections {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let InjectionContext { system, planned, roles } = context;
         let switch = system.network.switch().context("only the switch sees TCP connections")?;
-        let view = roles.view(&system.layout, planned.seed);
+        let layout = system.layout();
+        let view = roles.view(&layout, planned.seed);
         let links = links_between(&self.from, &self.to, &view)?;
         let how = match self.limit {
             Some(limit) => Some(Break::After(limit)),

@@ -58,7 +58,7 @@ impl FaultInjector {
         let may_return =
             !self.ended_late.is_empty() || !self.restarts.is_empty() || self.has_operator();
         let cluster = &self.system.cluster;
-        let has_process = self.system.layout.nodes.iter().any(|node| cluster.pid(node).is_ok());
+        let has_process = self.system.layout().nodes.iter().any(|node| cluster.pid(node).is_ok());
         self.has_death && !may_return && !has_process && cluster.running().is_empty()
     }
 
@@ -168,8 +168,10 @@ impl FaultInjector {
     /// Starts the nodes again that ended because of a fault that was over.
     pub(super) async fn restart_ended_late(&mut self) {
         for exit in std::mem::take(&mut self.ended_late) {
-            // Another fault may have started it meanwhile.
-            let _ = self.restart_after(&exit).await;
+            if !self.system.cluster.stays_down(&exit.node) {
+                // Another fault may have started it meanwhile.
+                let _ = self.restart_after(&exit).await;
+            }
         }
     }
 

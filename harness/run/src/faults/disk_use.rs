@@ -41,7 +41,7 @@ impl DiskUse {
     /// Looks at the disks. Must be called after each start of a node, and after its end.
     pub(super) fn observe(&mut self, system: &TestedSystem) {
         let cluster = &system.cluster;
-        for node in &system.layout.nodes {
+        for node in &system.layout().nodes {
             if self.writes.is_none() || cluster.starting().is_unready(node) {
                 continue;
             }
@@ -68,7 +68,7 @@ impl DiskUse {
     /// Records it if a power loss has missed the state. Nodes must have restarted since.
     pub(super) fn record(&self, system: &TestedSystem) {
         // A gateway has no state.
-        let has_voter = self.when_ready.keys().any(|node| system.layout.votes(node));
+        let has_voter = self.when_ready.keys().any(|node| system.layout().votes(node));
         if self.acknowledged == 0 || !self.has_lost_power {
             return;
         }

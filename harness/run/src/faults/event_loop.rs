@@ -106,7 +106,7 @@ impl FaultInjector {
                 Some(exit) = self.restarts.next(), if !is_over && !stop.is_cancelled() => {
                     self.restart_by_policy(exit).await;
                 }
-                Some(done) = self.operations.join_next() => self.operation_ended(done).await,
+                Some(done) = self.operations.next() => self.operation_ended(done).await,
                 () = observer.led_more_than(followed), if follows => self.follow_roles(),
                 () = tokio::time::sleep_until(next_repeat), if next_repeat < end => {
                     self.repeat_faults().await;

@@ -9,8 +9,8 @@ use faultline_net::{LinkName, MessageLinks};
 use faultline_os::disk::FileCalls;
 use faultline_spec::plan::{self, ClusterView, Condition, PlannedFault};
 use faultline_spec::workload::fault::Harm;
-use faultline_spec::workload::{Behind, Layout, RunProgress, Target, Trigger};
-use faultline_systems::System;
+use faultline_spec::workload::{Behind, RunProgress, Target, Trigger};
+use faultline_systems::{Membership, System};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -41,7 +41,7 @@ pub(super) struct Events {
     pub(super) log_watches: LogWatches,
     /// The names that the current sequence has given, each with its node.
     pub(super) names: Vec<(String, String)>,
-    pub(super) layout: Layout,
+    pub(super) membership: Membership,
     running: watch::Receiver<Vec<String>>,
     lost: watch::Receiver<Vec<String>>,
     starting: StartingNodes,
@@ -90,7 +90,7 @@ impl Events {
             file_calls: system.cluster.intercepted.clone(),
             log_watches: system.cluster.log_watches.clone(),
             names: Vec::new(),
-            layout: system.layout.clone(),
+            membership: system.membership.clone(),
             running,
             lost,
             starting: system.cluster.starting().clone(),
@@ -179,7 +179,8 @@ impl Events {
             roles.candidates = self.observer.candidates();
             roles.running =
                 self.running.borrow().iter().filter(|it| is_unnamed(it)).cloned().collect();
-            let nodes = plan::targets(target, &roles.view(&self.layout, seed)).unwrap_or_default();
+            let layout = self.membership.layout();
+            let nodes = plan::targets(target, &roles.view(&layout, seed)).unwrap_or_default();
             if let Some(node) = nodes.into_iter().find(is_unnamed) {
                 return node;
             }
@@ -242,19 +243,20 @@ impl Events {
         if starting.is_empty() || !matches!(planned.fault.harm(), Harm::NodesDown) {
             return false;
         }
+        let layout = self.membership.layout();
         let leader = self.observer.leader();
         let affected = |running: Vec<String>, target: &Target| {
             let roles =
                 Roles { running, ..Roles::default() }.led_by(leader.clone(), &self.observer);
-            let nodes = plan::targets(target, &roles.view(&self.layout, planned.seed));
+            let nodes = plan::targets(target, &roles.view(&layout, planned.seed));
             nodes.map_or(0, |nodes| nodes.len())
         };
         let ready =
-            || self.layout.nodes.iter().filter(|name| !starting.contains(*name)).cloned().collect();
+            || layout.nodes.iter().filter(|name| !starting.contains(*name)).cloned().collect();
         let targets = planned.fault.targets().into_iter();
         targets
             .map(|(_, target)| target)
-            .any(|target| affected(ready(), target) < affected(self.layout.nodes.clone(), target))
+            .any(|target| affected(ready(), target) < affected(layout.nodes.clone(), target))
     }
 
     /// The links between the nodes that two targets mean now.
@@ -275,11 +277,12 @@ impl Events {
     fn view<T>(&self, seed: u64, resolve: impl FnOnce(&ClusterView<'_>) -> T) -> T {
         let leader = self.observer.leader();
         let candidates = self.observer.candidates();
-        let running = self.layout.nodes.clone();
+        let layout = self.membership.layout();
+        let running = layout.nodes.clone();
         let names = self.names.clone();
         let key_leaders = self.system.key_leaders();
         let roles = Roles { running, candidates, names, key_leaders, ..Roles::default() };
-        resolve(&roles.led_by(leader, &self.observer).view(&self.layout, seed))
+        resolve(&roles.led_by(leader, &self.observer).view(&layout, seed))
     }
 
     /// Waits until a node's log ends at least `behind.entries` before the leader's commit index.

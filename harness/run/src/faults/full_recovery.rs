@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use checker::timeline::baseline::RATE_PERIOD;
 use faultline_base::recorder::Recorder;
-use faultline_systems::System;
+use faultline_systems::{Membership, System};
 use tokio::time::sleep;
 
 use super::rejoin::Proof;
@@ -28,7 +28,8 @@ pub(crate) struct FullRecovery {
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) system: Arc<dyn System>,
     pub(crate) steering: Arc<Steering>,
-    /// The nodes whose digests are compared.
+    pub(crate) membership: Membership,
+    /// The nodes whose digests are compared while they are members.
     pub(crate) replicas: Vec<String>,
     pub(crate) proof: Proof,
     /// Whether the nodes must also be back after the last rule, because a guarantee says so.
@@ -82,7 +83,7 @@ impl FullRecovery {
     /// Returns the distinct digests. A node that reports none is left to the last comparison.
     async fn digests(&self) -> BTreeSet<String> {
         let mut digests = BTreeSet::new();
-        for node in &self.replicas {
+        for node in self.replicas.iter().filter(|node| !self.membership.is_outside(node)) {
             let digest = self.system.monitor(node).digest(DIGEST_LIMIT).await;
             digests.extend(digest.map(|digest| digest.value));
         }

@@ -57,6 +57,9 @@ impl Request for Hook {
         roles: &Roles,
     ) -> anyhow::Result<Injection> {
         let nodes = plan::targets(&self.node, view)?;
+        if self.is_each() {
+            return run_each(operator, &nodes).await;
+        }
         let action = format!("{} {}", self.name, roles.describe_all(&nodes));
         // The action may take effect long before its response.
         let began = operator.recorder.now();
@@ -77,11 +80,43 @@ impl Request for Hook {
             }
         }
 
-        let line =
-            |(node, response): &(String, String)| NodeLine::new(node).detail("answer", response);
-        let lines = responses.iter().map(line).collect();
-        let evidence = FaultLine::default().nodes(lines).began_ns(began);
-        Ok(Injection::new(action, evidence, HookResponses { name: self.name.clone(), responses }))
+        Ok(HookResponses { name: self.name.clone(), responses }.injection(action, began))
+    }
+}
+
+/// Runs each hook of the file on these nodes. One may work only on the leader, or only on a
+/// follower, so each has to succeed on one node.
+async fn run_each(operator: &OperatorActions, nodes: &[String]) -> anyhow::Result<Injection> {
+    let hooks =
+        Vec::from_iter(operator.system_file().into_iter().flat_map(|it| it.file().hook_names()));
+    let began = operator.recorder.now();
+    let action = format!("{} {}", hooks.join(", "), nodes.join(", "));
+    let mut responses = Vec::new();
+    for hook in &hooks {
+        let mut failures = Vec::new();
+        for node in nodes {
+            match operator.hook(hook, node).await {
+                Ok(response) => responses.push((node.clone(), response)),
+                Err(failure) => failures.push((node, failure.to_string())),
+            }
+        }
+        if let Some((node, why)) = failures.first().filter(|_| failures.len() == nodes.len()) {
+            bail!(HookError {
+                message: format!("{hook} on {node}: {why}"),
+                hook: failed_hook(&format!("the hook `{hook}`"), node, why),
+                possible: Some(PossibleFault { action, began }),
+            });
+        }
+    }
+    Ok(HookResponses { name: hooks.join(", "), responses }.injection(action, began))
+}
+
+impl HookResponses {
+    fn injection(self, action: String, began: Duration) -> Injection {
+        let lines =
+            self.responses.iter().map(|(node, it)| NodeLine::new(node).detail("answer", it));
+        let evidence = FaultLine::default().nodes(lines.collect()).began_ns(began);
+        Injection::new(action, evidence, self)
     }
 }
 

@@ -124,7 +124,7 @@ impl<'a> InjectionContext<'a> {
         target: &Target,
     ) -> anyhow::Result<(&'a mut Cluster, Vec<String>, &'a Roles)> {
         let Self { system, planned, roles } = self;
-        let nodes = plan::targets(target, &roles.view(&system.layout, planned.seed))?;
+        let nodes = plan::targets(target, &roles.view(&system.layout(), planned.seed))?;
         Ok((&mut system.cluster, nodes, roles))
     }
 }

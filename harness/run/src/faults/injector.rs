@@ -10,13 +10,14 @@ use faultline_base::recorder::{Line, WriteCount};
 use faultline_net::Links;
 use faultline_spec::plan::{Damage, PlannedFault, RuleOccurrence};
 use faultline_spec::workload::fault::{Fault, Harm};
-use faultline_spec::workload::{Budget, RunProgress};
+use faultline_spec::workload::{Budget, RunProgress, Target, Upgrade, Version};
 use faultline_systems::{Members, ReadCounts};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::command::{Begun, DueFault, Ending};
 use super::disk_use::DiskUse;
@@ -26,6 +27,7 @@ use super::hook::HookError;
 use super::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use super::last_heal::LastHeal;
 use super::lines::{self, note_late, plan};
+use super::members::{JoinRequest, follow_list};
 use super::outage::OutageMonitor;
 use super::requests::{FaultSummary, Inbox};
 use super::roles::Roles;
@@ -61,7 +63,10 @@ pub(crate) struct FaultInjector {
     /// How many terms had had a leader when faults last moved to the leader.
     pub(super) followed: u64,
     /// Operator actions under way.
-    pub(super) operations: JoinSet<Operation>,
+    pub(super) operations: Operations,
+    /// When a joining node was last started, on the clock of the run.
+    pub(super) last_join: Option<Duration>,
+    _list_of_members: Option<AbortOnDropHandle<()>>,
     /// Resolves when the latest operator action is over: they take turns.
     last_operation: Option<oneshot::Receiver<()>>,
     /// The members that a node reported last.
@@ -118,8 +123,27 @@ pub(super) struct Starting {
     beyond_budget: Option<String>,
 }
 
-/// The end of an operator action, which ran beside the other faults.
+/// The operator actions under way.
+pub(super) struct Operations {
+    tasks: JoinSet<Operation>,
+    joins: mpsc::UnboundedReceiver<JoinRequest>,
+}
+
+impl Operations {
+    /// Waits until an action ends or needs the injector. Returns None if there is no action.
+    pub(super) async fn next(&mut self) -> Option<Result<Operation, JoinError>> {
+        tokio::select! {
+            biased; // A simulation has to repeat itself.
+            ended = self.tasks.join_next() => ended,
+            Some(request) = self.joins.recv() => Some(Ok(Operation::Joins(request))),
+        }
+    }
+}
+
+/// News of an operator action, which runs beside the other faults.
 pub(super) enum Operation {
+    /// It needs something done to the process of a new member.
+    Joins(JoinRequest),
     /// The cluster has executed the request that injects a fault, or failed to.
     Began(Box<Starting>, anyhow::Result<Injection>),
     /// The cluster was asked to undo the fault, which can heal now.
@@ -146,9 +170,11 @@ impl FaultInjector {
         system: TestedSystem,
         budget: Budget,
         exits: mpsc::UnboundedReceiver<Exit>,
+        joins: mpsc::UnboundedReceiver<JoinRequest>,
         schedule_log: ScheduleLog,
     ) -> Self {
         Self {
+            _list_of_members: follow_list(&system.operator),
             system,
             budget,
             exits,
@@ -158,7 +184,8 @@ impl FaultInjector {
             active: Vec::new(),
             under_way: BTreeMap::new(),
             followed: 0,
-            operations: JoinSet::new(),
+            operations: Operations { tasks: JoinSet::new(), joins },
+            last_join: None,
             last_operation: None,
             last_members: None,
             conditions: Value::Null,
@@ -209,7 +236,7 @@ impl FaultInjector {
             }
             // An operator action may need the links that were just healed, and its own effect has
             // to be undone as well.
-            let Some(operation) = self.operations.join_next().await else { break };
+            let Some(operation) = self.operations.next().await else { break };
             self.operation_ended(operation).await;
         }
         self.note_deaths();
@@ -271,7 +298,7 @@ impl FaultInjector {
 
         // The scheduler has found the leader, but other faults may have stopped nodes since.
         let roles = Roles { running: self.running(&planned.fault), ..due.roles.clone() };
-        let damage = Damage::of(&planned.fault, &roles.view(&self.system.layout, planned.seed));
+        let damage = Damage::of(&planned.fault, &roles.view(&self.system.layout(), planned.seed));
         let beyond_budget = self.beyond_budget(&damage);
         if let Err(refusal) = self.admit(&due, beyond_budget.as_deref()) {
             let _ = done.send(Err(refusal));
@@ -330,11 +357,11 @@ impl FaultInjector {
     /// Leaves a fault to a task, because an operator may take seconds while other faults are due.
     fn begin_by_operator(&mut self, starting: Starting, roles: Roles) {
         let operator = self.system.operator.clone();
-        let layout = self.system.layout.clone();
         let turn = self.turn();
-        self.operations.spawn(async move {
+        self.operations.tasks.spawn(async move {
             let _turn = turn.await;
             let planned = &starting.due.planned;
+            let layout = operator.membership.layout();
             let injection = dispatch::by_operator(&operator, planned, &roles, &layout).await;
             Operation::Began(Box::new(starting), injection)
         });
@@ -411,7 +438,11 @@ impl FaultInjector {
             running.retain(is_ready);
         }
         if matches!(fault, Fault::Replace(_)) {
-            running.retain(|node| self.system.layout.votes(node));
+            let layout = self.system.layout();
+            running.retain(|node| layout.votes(node));
+        }
+        if let Fault::Upgrade(Upgrade { node: Target::Any, to, .. }) = fault {
+            self.prefer_other_version(&mut running, *to);
         }
         if self.system.system.fault_commands().is_some() {
             // Only the faults themselves show what has become of nodes that run elsewhere.
@@ -419,6 +450,18 @@ impl FaultInjector {
             running.retain(|node| !down.contains(node));
         }
         running
+    }
+
+    /// Keeps the members that do not run a version yet, if there are any. So a repeated upgrade of
+    /// `any` node reaches all of them.
+    fn prefer_other_version(&self, nodes: &mut Vec<String>, version: Version) {
+        let TestedSystem { cluster, membership, .. } = &self.system;
+        let mut others = nodes.clone();
+        others.retain(|node| cluster.is_upgraded(node) != (version == Version::Next));
+        others.retain(|node| !membership.is_outside(node));
+        if !others.is_empty() {
+            *nodes = others;
+        }
     }
 
     /// How long to wait for a node that may be about to end because of an active fault.
@@ -480,7 +523,7 @@ impl FaultInjector {
         // Operator actions take turns, and the end of one is another.
         let needs_turn = self.direct(&planned.fault).is_none();
         let turn = if needs_turn { Some(self.turn()) } else { None };
-        self.operations.spawn(async move {
+        self.operations.tasks.spawn(async move {
             let turn = match turn {
                 Some(turn) => Some(turn.await),
                 None => None,
@@ -523,11 +566,9 @@ impl FaultInjector {
         }
     }
 
-    pub(super) async fn operation_ended(
-        &mut self,
-        operation: Result<Operation, tokio::task::JoinError>,
-    ) {
+    pub(super) async fn operation_ended(&mut self, operation: Result<Operation, JoinError>) {
         match operation {
+            Ok(Operation::Joins(request)) => self.help_to_join(request).await,
             Ok(Operation::Began(starting, injection)) => self.began(*starting, injection),
             Ok(Operation::Asked(planned, ended, injected)) => {
                 let effect = injected.heal(&mut self.system).await;
@@ -556,14 +597,14 @@ impl FaultInjector {
 
     /// Waits for operator actions that are under way. Each gives up after some seconds.
     async fn finish_operations(&mut self) {
-        while let Some(operation) = self.operations.join_next().await {
+        while let Some(operation) = self.operations.next().await {
             self.operation_ended(operation).await;
         }
     }
 
     /// Whether an operator may be changing the members right now.
     pub(super) fn members_may_change(&self) -> bool {
-        !self.operations.is_empty()
+        !self.operations.tasks.is_empty()
     }
 
     /// Publishes the active faults and the conditions.
@@ -573,6 +614,7 @@ impl FaultInjector {
             action: it.action.clone(),
             forever: it.forever,
         };
+        self.system.operator.note_fault();
         self.actions.send_replace(self.active.iter().map(summary).collect());
         if let Some(outages) = &mut self.outages {
             outages.reset();

@@ -24,7 +24,8 @@ impl Inject for Messages {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let InjectionContext { system, planned, roles } = context;
         let messages_of_run = system.messages().context("this run sees no single messages")?;
-        let view = roles.view(&system.layout, planned.seed);
+        let layout = system.layout();
+        let view = roles.view(&layout, planned.seed);
         let links = plan::links_between(&self.from, &self.to, &view)?;
         messages_of_run.begin(&planned.id, &links, self);
         let names: Vec<_> = links.iter().map(link_name).collect();

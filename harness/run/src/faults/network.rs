@@ -63,7 +63,8 @@ impl<F: LinkFault + Clone + 'static> Inject for F {
         let id = planned.id.as_str();
 
         // Only now does a target such as `leader` become nodes, and the links between them.
-        let view = roles.view(&system.layout, planned.seed);
+        let layout = system.layout();
+        let view = roles.view(&layout, planned.seed);
         let NetworkPlan { action, links, rule, mode, rebinds } = self.plan(&view, roles)?;
 
         // Once the links have the rule, they apply it to every packet.
@@ -187,7 +188,8 @@ impl Injected for NetworkFault {
         planned: &PlannedFault,
         roles: &Roles,
     ) -> anyhow::Result<Option<String>> {
-        let view = roles.view(&system.layout, planned.seed);
+        let layout = system.layout();
+        let view = roles.view(&layout, planned.seed);
         let NetworkPlan { action, links, rule, .. } = self.spec.plan(&view, roles)?;
         if links == self.links {
             return Ok(None);

@@ -46,7 +46,7 @@ impl FaultInjector {
                 // The fault stays where it is until another node has the role.
                 Ok(None) | Err(_) => continue,
             }
-            *damage = Damage::of(&planned.fault, &roles.view(&self.system.layout, planned.seed));
+            *damage = Damage::of(&planned.fault, &roles.view(&self.system.layout(), planned.seed));
             let line = Line::note(Note::MoveFault, FaultLine::default().action(action));
             let line = Line { fault: Some(planned.id.clone()), ..line };
             self.system.recorder.record(line);

@@ -4,12 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use faultline_base::recorder::Recorder;
 use faultline_systems::system_file::{FaultCommands, SystemFromFile};
-use faultline_systems::{HookFailure, Members as Known, Operator, Refusal, Roster, System};
+use faultline_systems::{
+    HookFailure, Members as Known, Membership, Operator, Refusal, Roster, System,
+};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::members::Joins;
 use crate::observer::{Leader, Observer};
 
 /// How long the operator repeats a request. Other faults begin and end meanwhile.
@@ -25,15 +29,19 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// connections of its own, so that several can go on at once.
 #[derive(Clone)]
 pub(crate) struct OperatorActions {
-    system: Arc<dyn System>,
+    pub(super) system: Arc<dyn System>,
     pub(super) observer: Arc<Observer>,
     pub(super) recorder: Arc<Recorder>,
+    pub(super) membership: Membership,
+    pub(super) joins: Joins,
+    /// When a fault last began or ended.
+    last_fault: watch::Sender<Instant>,
 }
 
 /// One action of the operator: requests to whoever leads, repeated until they are executed.
 pub(super) struct Session {
     operator: Box<dyn Operator>,
-    observer: Arc<Observer>,
+    actions: OperatorActions,
 }
 
 /// A membership change that is idempotent: it names the role that each node is to have, whatever
@@ -67,8 +75,21 @@ impl OperatorActions {
         system: Arc<dyn System>,
         observer: Arc<Observer>,
         recorder: Arc<Recorder>,
+        membership: Membership,
+        joins: Joins,
     ) -> Self {
-        Self { system, observer, recorder }
+        let last_fault = watch::Sender::new(Instant::now());
+        Self { system, observer, recorder, membership, joins, last_fault }
+    }
+
+    pub(super) fn note_fault(&self) {
+        self.last_fault.send_replace(Instant::now());
+    }
+
+    /// Begins to repeat a change of members. It goes on for as long as other faults come and go,
+    /// because a change that is given up may still take effect.
+    pub(super) fn retry(&self, limit: Duration) -> Retry {
+        Retry { last_fault: Some(self.last_fault.subscribe()), ..Retry::new(limit) }
     }
 
     /// Returns the commands that inject faults into an existing cluster.
@@ -81,7 +102,13 @@ impl OperatorActions {
     }
 
     pub(super) async fn leader(&self) -> anyhow::Result<Leader> {
-        self.observer.find_leader(RETRY_LIMIT).await.context("no leader was found")
+        self.find_leader(RETRY_LIMIT).await.context("no leader was found")
+    }
+
+    /// Asks the nodes at once, so that a request can still reach a leader that was just cut off.
+    async fn find_leader(&self, limit: Duration) -> Option<Leader> {
+        self.observer.poll_now();
+        self.observer.find_leader(limit).await
     }
 
     /// Executes an action of the system file on a node. Returns its response.
@@ -97,7 +124,7 @@ impl OperatorActions {
     /// Connects to the cluster.
     pub(super) fn session(&self) -> anyhow::Result<Session> {
         let operator = self.system.operator().context("the system has no operator")?;
-        Ok(Session { operator, observer: self.observer.clone() })
+        Ok(Session { operator, actions: self.clone() })
     }
 }
 
@@ -112,13 +139,13 @@ impl Session {
             };
             match handed_over {
                 Ok(term) => return Ok(term),
-                Err(refusal) => retry.wait_after(refusal).await?,
+                Err(refusal) => retry.wait_after(refusal, RETRY_PAUSE).await?,
             }
         }
     }
 
     pub(super) async fn leader(&self) -> anyhow::Result<Leader> {
-        self.observer.find_leader(RETRY_LIMIT).await.context("no leader was found")
+        self.actions.leader().await
     }
 
     /// Changes the members. Returns them as they are then.
@@ -130,11 +157,12 @@ impl Session {
         if *edit == Edit::default() {
             return self.members().await;
         }
-        let retry = Retry::new(limit);
+        self.actions.membership.note_change();
+        let retry = self.actions.retry(limit);
         loop {
             match self.edit_once(edit).await {
                 Ok(members) => return Ok(members),
-                Err(refusal) => retry.wait_after(refusal).await?,
+                Err(refusal) => retry.wait_after(refusal, RETRY_PAUSE).await?,
             }
         }
     }
@@ -147,7 +175,7 @@ impl Session {
     }
 
     async fn current_leader(&self) -> Result<String, Refusal> {
-        let leader = self.observer.find_leader(RESPONSE_LIMIT).await;
+        let leader = self.actions.find_leader(RESPONSE_LIMIT).await;
         let leader = leader.ok_or_else(|| Refusal::NotNow("no leader was found".into()))?;
         Ok(leader.node)
     }
@@ -168,20 +196,31 @@ impl Session {
 
 /// Repeats a request until it is executed or declined. Requests are idempotent, so a lost
 /// response does no harm.
-struct Retry {
-    deadline: Instant,
+pub(super) struct Retry {
+    began: Instant,
+    limit: Duration,
+    /// If set, the limit counts anew from each fault.
+    last_fault: Option<watch::Receiver<Instant>>,
 }
 
 impl Retry {
     fn new(limit: Duration) -> Self {
-        Self { deadline: Instant::now() + limit }
+        Self { began: Instant::now(), limit, last_fault: None }
     }
 
     /// Waits before the next attempt. Fails if the refusal is final, or time has run out.
-    async fn wait_after(&self, refusal: Refusal) -> anyhow::Result<()> {
-        let is_final = matches!(refusal, Refusal::Declined(_));
-        ensure!(!is_final && Instant::now() + RETRY_PAUSE < self.deadline, "{refusal}");
-        tokio::time::sleep(RETRY_PAUSE).await;
+    pub(super) async fn wait_after(&self, refusal: Refusal, pause: Duration) -> anyhow::Result<()> {
+        match refusal {
+            Refusal::Declined(why) => bail!(why),
+            Refusal::NotNow(why) => self.wait(&why, pause).await,
+        }
+    }
+
+    /// Waits before the next attempt. Fails with this reason if time has run out.
+    pub(super) async fn wait(&self, why: &str, pause: Duration) -> anyhow::Result<()> {
+        let since = self.last_fault.as_ref().map_or(self.began, |it| self.began.max(*it.borrow()));
+        ensure!(Instant::now() + pause < since + self.limit, "{why}");
+        tokio::time::sleep(pause).await;
         Ok(())
     }
 }

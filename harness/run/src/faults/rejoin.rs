@@ -92,7 +92,8 @@ impl Events {
                     target => target,
                 };
                 let mut nodes = self.nodes(target, planned.seed);
-                nodes.retain(|node| self.layout.votes(node));
+                let layout = self.membership.layout();
+                nodes.retain(|node| layout.votes(node));
                 let calls = nodes.iter().filter_map(|node| self.file_calls.get(node));
                 sightings.extend(calls.map(|calls| calls.watch_for(disk.on)));
             }

@@ -32,6 +32,7 @@ impl Roles {
         ClusterView {
             nodes: &layout.nodes,
             roles: &layout.roles,
+            standings: &layout.standings,
             running: &self.running,
             leader: self.leader.as_ref().map(|leader| leader.node.as_str()),
             shard_leaders: &self.shard_leaders,

@@ -99,6 +99,7 @@ impl FaultInjector {
     fn is_down_since(&self, exit: &Exit) -> bool {
         let cluster = &self.system.cluster;
         !cluster.is_over()
+            && !cluster.stays_down(&exit.node)
             && exit.sidecar_of.is_none()
             && cluster.incarnation(&exit.node) == exit.incarnation
     }

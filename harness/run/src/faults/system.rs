@@ -5,7 +5,7 @@ use std::sync::Arc;
 use faultline_base::recorder::Recorder;
 use faultline_net::{Links, MessageLinks};
 use faultline_spec::workload::Layout;
-use faultline_systems::System;
+use faultline_systems::{Membership, System};
 
 use super::operator::OperatorActions;
 use super::responses::RequestWatch;
@@ -21,11 +21,15 @@ pub(crate) struct TestedSystem {
     pub recorder: Arc<Recorder>,
     pub(crate) requests: Arc<RequestWatch>,
     pub(crate) operator: OperatorActions,
-    /// All nodes, with their roles in the system file.
-    pub layout: Layout,
+    pub(crate) membership: Membership,
 }
 
 impl TestedSystem {
+    /// Returns all nodes, with their roles in the system file and their present standing.
+    pub(super) fn layout(&self) -> Layout {
+        self.membership.layout()
+    }
+
     /// Returns the single messages between nodes, if this run sees them.
     pub(super) fn messages(&self) -> Option<&Arc<MessageLinks>> {
         self.system.messages()

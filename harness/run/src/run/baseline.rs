@@ -64,7 +64,7 @@ impl TestBed {
     async fn await_starts(&mut self, workload: &Workload, stop: &CancellationToken) {
         let deadline = Instant::now() + self.readiness_limit(workload);
         while !self.recorder.has_active_fault()
-            && self.injector.cluster().running().len() == self.names.len()
+            && self.are_members_running()
             && !self.injector.cluster().starting_after_heal().names().is_empty()
             && Instant::now() < deadline
             && !stop.is_cancelled()

@@ -21,6 +21,7 @@ impl TestBed {
                 recorder: self.recorder.clone(),
                 system: self.system.clone(),
                 steering: self.clients.steering.clone(),
+                membership: self.membership.clone(),
                 replicas: replicas.cloned().collect(),
                 proof: proof_of_return(workload),
                 follows_last_rule: !workload.guarantees.is_empty(),

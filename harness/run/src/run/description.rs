@@ -316,7 +316,8 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
         at_least: match &workload.expect.faults {
             Some(floors) => floors.of(place).into(),
             // The guarantee that a rule needs has confirmed such faults, so they may miss here.
-            None => (rule.needs.is_empty() || !rule.when.is_storm()).into(),
+            None if !rule.needs.is_empty() && rule.when.is_storm() => 0,
+            None => rule.laps.unwrap_or(1) as u64,
         },
         in_storm: rule.when.is_storm(),
     };

@@ -28,6 +28,7 @@ mod hold;
 mod inputs;
 mod limits;
 mod logs;
+mod members;
 mod monitors;
 mod options;
 #[cfg(test)]

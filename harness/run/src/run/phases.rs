@@ -8,7 +8,7 @@ use checker::nemesis::{FaultLine, Note};
 use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
-use faultline_spec::workload::{When, Workload, duration_words};
+use faultline_spec::workload::{Fault, FaultRule, When, Workload, duration_words};
 use faultline_systems::StateDigest;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
@@ -62,7 +62,8 @@ impl TestBed {
             return true;
         }
 
-        let agreement = self.observer.settled(&self.names, settle_limit(workload));
+        let members = self.membership.layout().members();
+        let agreement = self.observer.settled(&members, settle_limit(workload));
         let settled = tokio::select! {
             biased; // A simulation has to repeat itself.
             leader = self.injector.while_alive(agreement) => leader.flatten().is_some(),
@@ -193,7 +194,10 @@ impl TestBed {
         stop: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
         let is_chained = workload.faults.iter().any(|rule| rule.when.is_chained());
-        if !is_chained || self.injector.has_operator() {
+        // A member that is removed may exit.
+        let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
+        let removes = faults.any(|fault| matches!(fault, Fault::Members(_)));
+        if !is_chained || removes || self.injector.has_operator() {
             return None;
         }
 
@@ -328,6 +332,7 @@ impl TestBed {
         }
 
         // Replicas may differ in ways that no read shows.
+        self.record_members(workload, stop).await;
         match SystemFile::of(&workload.system) {
             Some(system) if system.has_digest_probe() => {
                 self.record_digests(workload, system, first_digest, stop).await;

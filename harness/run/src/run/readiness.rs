@@ -73,7 +73,7 @@ impl TestBed {
         let cluster = self.injector.cluster();
         let expected = self.injector.expected_nodes();
         let mut names = cluster.running();
-        names.retain(|name| self.clients.names.contains(name));
+        names.retain(|name| self.clients.names.contains(name) && !self.membership.is_outside(name));
         let leader = self.observer.leader().map(|leader| leader.node);
         names.sort_by_key(|name| (Some(name) != leader.as_ref(), !expected.contains(name)));
 
@@ -179,7 +179,7 @@ impl TestBed {
 
     /// Records the nodes that fail their probe, although they serve clients, perhaps by forwarding.
     pub(super) async fn record_lagging_nodes(&self) {
-        for node in &self.names {
+        for node in &self.membership.layout().members() {
             if !self.is_whole() {
                 continue;
             }
@@ -194,8 +194,13 @@ impl TestBed {
     /// Whether all nodes run without faults. `ready` may demand that, although a node can serve
     /// with less.
     fn is_whole(&self) -> bool {
+        let members = self.membership.layout().members();
+        self.are_members_running() && self.injector.expected_nodes().len() == members.len()
+    }
+
+    pub(super) fn are_members_running(&self) -> bool {
         let running = self.injector.cluster().running();
-        running.len().min(self.injector.expected_nodes().len()) == self.names.len()
+        self.membership.layout().members().iter().all(|member| running.contains(member))
     }
 
     pub(super) fn readiness_limit(&self, workload: &Workload) -> Duration {

@@ -22,12 +22,14 @@ use faultline_os::disk::LossyDisks;
 use faultline_os::ledger::Ledger;
 use faultline_os::spawner::Spawner;
 use faultline_spec::plan::{CLIENTS, Schedule};
-use faultline_spec::workload::{DirectoryEntries, Fault, FaultRule, LinkKind, Protocol, Workload};
+use faultline_spec::workload::{
+    DirectoryEntries, Fault, FaultRule, Layout, LinkKind, Protocol, Workload,
+};
 use faultline_systems::maelstrom::{Maelstrom, MaelstromLinks};
 use faultline_systems::raft::Raft;
 use faultline_systems::system_file::SystemFromFile;
 use faultline_systems::system_file::file::SystemFile;
-use faultline_systems::{Setup, System};
+use faultline_systems::{Membership, Setup, System};
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -39,7 +41,9 @@ use super::progress::{Progress, Snapshot};
 use super::{Options, Run};
 use crate::clients::{ClientPool, Router};
 use crate::cluster::{Cluster, Platform};
-use crate::faults::{FaultInjector, OperatorActions, RequestWatch, ScheduleLog, TestedSystem};
+use crate::faults::{
+    FaultInjector, Joins, OperatorActions, RequestWatch, ScheduleLog, TestedSystem,
+};
 use crate::leader_address::{EarlyWatch, LeaderAddress};
 use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
@@ -62,6 +66,7 @@ pub(super) struct TestBed {
     pub(super) recorder: Arc<Recorder>,
     pub(super) requests: Arc<RequestWatch>,
     pub(super) names: Vec<String>,
+    pub(super) membership: Membership,
     /// Whether the harness knows how fast the nodes should be.
     pub(super) knows_timeouts: bool,
     /// Whether some node was recorded as not ready.
@@ -85,9 +90,10 @@ impl TestBed {
         let Run { workload, seed, options, directory, disks: optional_disks, .. } = *run;
         phase(recorder, "settle");
         let names = workload.system.node_names();
+        let membership = Membership::new(workload.system.layout());
 
         // The links come first, because they decide at which addresses nodes reach each other.
-        let surroundings = Surroundings::open(run, recorder)?;
+        let surroundings = Surroundings::open(run, recorder, &membership)?;
         let Surroundings { system, links, platform } = surroundings;
         let spawner =
             if let Platform::Machine(spawner) = &platform { Some(spawner.clone()) } else { None };
@@ -111,6 +117,7 @@ impl TestBed {
             exit_sender,
         )
         .checking_logs(recorder)
+        .with_membership(&membership)
         .with_mutant(options.mutant)
         .with_disks(disks(workload, schedule, recorder));
         cluster.intercept(workload, recorder, optional_disks);
@@ -125,23 +132,30 @@ impl TestBed {
         drop(waiting);
 
         let observer = Arc::new(Observer::start(&*system, &names, recorder));
-        let clients = client_pool(workload, &system, &observer, recorder);
+        let clients = client_pool(workload, &system, &observer, recorder, &membership);
         let runner = |suite| SuiteRunner::new(suite, workload, &cluster, directory, recorder, stop);
         let suite = system.suite().cloned().map(runner).transpose()?;
 
         // From here on the injector owns the cluster, so only one task ever changes it.
+        let (join_sender, joins) = mpsc::unbounded_channel();
         let tested = TestedSystem {
-            operator: OperatorActions::new(system.clone(), observer.clone(), recorder.clone()),
+            operator: OperatorActions::new(
+                system.clone(),
+                observer.clone(),
+                recorder.clone(),
+                membership.clone(),
+                Joins(join_sender),
+            ),
             system: system.clone(),
             cluster,
             network: links.clone(),
             observer: observer.clone(),
             recorder: recorder.clone(),
             requests: requests.clone(),
-            layout: workload.system.layout(),
+            membership: membership.clone(),
         };
         let schedule_log = ScheduleLog::create(&directory.file("schedule.jsonl"))?;
-        let injector = FaultInjector::new(tested, workload.budget, exits, schedule_log);
+        let injector = FaultInjector::new(tested, workload.budget, exits, joins, schedule_log);
 
         let mut bed = Self {
             injector,
@@ -154,6 +168,7 @@ impl TestBed {
             recorder: recorder.clone(),
             requests,
             names,
+            membership,
             knows_timeouts: knows_election_timeout(workload, options),
             has_unready_node: false.into(),
             has_violation: CancellationToken::new(),
@@ -215,6 +230,7 @@ fn client_pool(
     system: &Arc<dyn System>,
     observer: &Arc<Observer>,
     recorder: &Arc<Recorder>,
+    membership: &Membership,
 ) -> Arc<ClientPool> {
     let for_clients = system.clone();
     let connect = Box::new(move |number| for_clients.client(number));
@@ -223,8 +239,11 @@ fn client_pool(
     } else {
         None
     };
-    let clients = ClientPool::new(recorder.clone(), connect, workload.system.layout().serving());
-    Arc::new(ClientPool { router, ..clients })
+    // A spare gets clients when it joins.
+    let layout = workload.system.layout();
+    let nodes = layout.nodes.iter().filter(|node| layout.serves(node)).cloned().collect();
+    let clients = ClientPool::new(recorder.clone(), connect, nodes);
+    Arc::new(ClientPool { router, membership: membership.clone(), ..clients })
 }
 
 /// How long an interrupted run still waits for nodes that start.
@@ -275,7 +294,11 @@ struct Surroundings {
 }
 
 impl Surroundings {
-    fn open(run: &Run<'_>, recorder: &Arc<Recorder>) -> anyhow::Result<Self> {
+    fn open(
+        run: &Run<'_>,
+        recorder: &Arc<Recorder>,
+        membership: &Membership,
+    ) -> anyhow::Result<Self> {
         let Run { workload, seed, options, directory, defers_setup, .. } = *run;
         if options.simulated {
             return Self::simulated(workload, seed, options, directory, recorder);
@@ -304,7 +327,8 @@ impl Surroundings {
 
         let programs = &options.programs;
         let plant = options.plant.as_deref();
-        let is_prepared = names.iter().all(|name| directory.data(name).exists());
+        let is_prepared =
+            membership.layout().members().iter().all(|name| directory.data(name).exists());
         if is_prepared {
             recorder.record(Line::nemesis("prepared", json!({})));
         }
@@ -316,6 +340,7 @@ impl Surroundings {
             directory,
             recorder,
             spawner: &spawner,
+            membership,
             is_prepared,
             defers_setup,
         };
@@ -410,7 +435,7 @@ fn readable_switch(
     let mut switch = Switch::with_proxies(&names, relayed, seed)?.reporting_to(recorder);
     let changes_members = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
-    let voters = workload.system.layout().voters();
+    let voters = Layout { standings: Vec::new(), ..workload.system.layout() }.voters();
     let may_be_requested = workload.prepares_for("members") || workload.prepares_for("replace");
     let reading = Reading {
         protocol,

@@ -178,7 +178,7 @@ mod tests {
     fn node_behind_lossy_links_is_touched() {
         let lossy = [("n1", "n3"), ("n2", "n3")].map(|(from, to)| (from.into(), to.into()));
         let lossy = Damage { impaired: lossy.into(), ..Damage::default() };
-        assert_eq!(lossy.untouched(&Layout { nodes: names(3), roles: Vec::new() }), ["n1", "n2"]);
+        assert_eq!(lossy.untouched(&Layout { nodes: names(3), ..Layout::default() }), ["n1", "n2"]);
         assert_eq!(lossy.whole(&names(3)).len(), 3);
     }
 
@@ -213,6 +213,7 @@ mod tests {
         let view = ClusterView {
             nodes: &nodes,
             roles: &[],
+            standings: &[],
             running: &nodes,
             leader: Some("n2"),
             shard_leaders: &[],

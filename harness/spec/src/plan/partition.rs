@@ -227,6 +227,7 @@ mod tests {
         let view = ClusterView {
             nodes: &nodes,
             roles: &[],
+            standings: &[],
             running: &nodes,
             leader: Some("n2"),
             shard_leaders: &[],
@@ -345,7 +346,8 @@ mod tests {
 
     #[test]
     fn shapes_divide_the_voters_and_proxies_count_as_clients() {
-        let crate::workload::Layout { nodes, roles } = &crate::workload::Layout::behind_proxies();
+        let crate::workload::Layout { nodes, roles, .. } =
+            &crate::workload::Layout::behind_proxies();
         let leader = Some("db-2");
         let view =
             ClusterView { nodes, roles, running: nodes, leader, seed: 1, ..ClusterView::default() };
@@ -369,6 +371,7 @@ mod tests {
         let view = ClusterView {
             nodes: &all,
             roles: &[],
+            standings: &[],
             running: &all,
             leader: None,
             shard_leaders: &[],

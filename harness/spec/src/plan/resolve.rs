@@ -3,7 +3,9 @@
 use faultline_base::random::{Random, stream};
 
 use super::Link;
-use crate::workload::{Packets, Part, Responses, Role, Target, votes};
+use crate::workload::{
+    Packets, Part, Responses, Role, Standing, Target, is_member, standing, votes,
+};
 
 /// The state of the cluster at the moment when a fault is applied.
 #[derive(Clone, Copy, Debug, Default)]
@@ -12,6 +14,8 @@ pub struct ClusterView<'a> {
     pub nodes: &'a [String],
     /// Their roles, if the system file has any.
     pub roles: &'a [Role],
+    /// The nodes that lack the vote of their role.
+    pub standings: &'a [(String, Standing)],
     /// The running nodes: neither down nor paused.
     pub running: &'a [String],
     /// The leader, if one was found.
@@ -31,7 +35,18 @@ pub struct ClusterView<'a> {
 impl ClusterView<'_> {
     /// Returns the voters among some nodes.
     pub(super) fn voters(&self, nodes: &[String]) -> Vec<String> {
-        nodes.iter().filter(|node| votes(self.roles, node)).cloned().collect()
+        let voters = nodes.iter().filter(|node| votes(self.roles, node));
+        voters.filter(|node| standing(self.standings, node).is_none()).cloned().collect()
+    }
+
+    /// Returns the first node that is no member and can join, or else the first learner.
+    fn spare(&self) -> Result<String, TargetError> {
+        for wanted in [Standing::Spare, Standing::Learner] {
+            if let Some((node, _)) = self.standings.iter().find(|(_, it)| *it == wanted) {
+                return Ok(node.clone());
+            }
+        }
+        Err(TargetError::NoSpare)
     }
 
     /// Returns the leader, or that of a random shard. The choice does not depend on the number of
@@ -74,6 +89,10 @@ pub enum TargetError {
     NoCandidate,
     #[error("no majority of the nodes is running")]
     TooFew,
+    #[error("fewer than 3 members vote, so there is no minority")]
+    NoMinority,
+    #[error("no spare node is left")]
+    NoSpare,
 }
 
 /// The name of the clients' end of a link.
@@ -82,7 +101,8 @@ pub const CLIENTS: &str = "clients";
 /// Returns the nodes that a target denotes.
 pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, TargetError> {
     let mut random = stream(view.seed, "target");
-    let running = view.running;
+    let members = view.running.iter().filter(|node| is_member(view.standings, node));
+    let running = &Vec::from_iter(members.cloned());
     let all_voters = view.voters(view.nodes);
     let voters = all_voters.len();
     let minority = voters.saturating_sub(1) / 2;
@@ -103,9 +123,13 @@ pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, T
             .map(|node| vec![node.clone()])
             .ok_or(TargetError::NoCandidate),
         Target::Any => any_of(running, &mut random),
+        Target::Spare => Ok(vec![view.spare()?]),
         Target::Minority => {
             let some = some_of(&running_voters, minority, &mut random);
             if some.is_empty() { Err(TargetError::NoNode) } else { Ok(some) }
+        }
+        Target::FirstMinority | Target::LastMinority if minority == 0 => {
+            Err(TargetError::NoMinority)
         }
         Target::FirstMinority => Ok(all_voters[..minority].to_vec()),
         Target::LastMinority => Ok(all_voters[voters - minority..].to_vec()),
@@ -299,7 +323,7 @@ mod tests {
 
     #[test]
     fn leaders_and_majorities_are_voters_and_a_role_has_its_own_parts() {
-        let Layout { nodes, roles } = Layout::behind_proxies();
+        let Layout { nodes, roles, .. } = Layout::behind_proxies();
         for (target, prefix, count) in [
             ("follower", "db", 1),
             ("followers", "db", 2),
@@ -321,8 +345,29 @@ mod tests {
     }
 
     #[test]
+    fn targets_follow_the_members() {
+        let all = nodes(6);
+        let standings =
+            [("n1", Standing::Leaving), ("n5", Standing::Learner), ("n6", Standing::Spare)]
+                .map(|(node, standing)| (node.to_string(), standing));
+        let view = ClusterView { standings: &standings, ..moment(&all, Some("n2"), 1) };
+        for (target, expected) in [
+            ("all", "n2 n3 n4 n5"),
+            ("followers", "n3 n4"),
+            ("first minority", "n2"),
+            ("last minority", "n4"),
+            ("any spare", "n6"),
+        ] {
+            assert_eq!(
+                targets(&Target::parse(target).unwrap(), &view).unwrap().join(" "),
+                expected
+            );
+        }
+    }
+
+    #[test]
     fn links_of_a_role_include_its_nodes_that_are_down() {
-        let Layout { nodes, roles } = Layout::behind_proxies();
+        let Layout { nodes, roles, .. } = Layout::behind_proxies();
         let view = ClusterView { roles: &roles, running: &nodes[2..], ..moment(&nodes, None, 1) };
         let links = |from, to| {
             links_between(&Target::parse(from).unwrap(), &Target::parse(to).unwrap(), &view)

@@ -35,6 +35,9 @@ pub struct Occurrence {
     pub after_start: bool,
     /// The storm of which it is a part.
     pub storm: Option<InStorm>,
+    /// For a rule with `per_node`: the first of the rules that are repeated together, and how often
+    /// they were played before.
+    pub lap: Option<(usize, usize)>,
     /// The number of its rule, counted from 1.
     pub rule: usize,
     /// Whether that rule is periodic. The occurrences of such a rule never overlap.
@@ -104,15 +107,20 @@ impl Schedule {
         for (place, rule) in workload.faults.iter().enumerate() {
             let mut random = stream(seed, &format!("faults {place}"));
             let storm = InStorm::of(workload, place);
-            for occurrence in occurrences_of(rule, workload.duration, &mut random) {
-                occurrences.push(Occurrence { storm: storm.clone(), ..occurrence });
+            let first = first_of_lap(&workload.faults[..=place]);
+            for (count, occurrence) in
+                (0..).zip(occurrences_of(rule, workload.duration, &mut random))
+            {
+                let lap = first.map(|first| (first, count));
+                occurrences.push(Occurrence { storm: storm.clone(), lap, ..occurrence });
             }
         }
 
         // Occurrences with a time come first, then those with `after`, then the triggered ones.
         // Faults are numbered in this order.
         occurrences.sort_by_key(|it| {
-            (it.on.is_some(), it.after_recovery, it.after_start, it.turn(), it.at)
+            let place = it.lap.or_else(|| Some((it.turn()?, 0)));
+            (it.on.is_some(), it.after_recovery, it.after_start, place, it.at)
         });
         let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
         let faults = rounds.flatten().flat_map(|step| &mut step.faults);
@@ -161,7 +169,8 @@ impl FaultRule {
     /// Returns how often the rule can occur in a run: `every 5s` in 30 s gives six occurrences.
     pub fn occurrences(&self, duration: Duration) -> usize {
         match &self.when {
-            When::At(_) | When::AfterRecovery | When::AfterStart => 1,
+            When::At(_) | When::AfterStart => 1,
+            When::AfterRecovery => self.laps.unwrap_or(1),
             When::On(_, times) => *times as usize,
             When::Every(period) | When::Storm(period) => {
                 let window = self.window(duration);
@@ -169,6 +178,13 @@ impl FaultRule {
             }
         }
     }
+}
+
+/// Returns the first of the rules with `per_node` that are repeated together with the last one.
+fn first_of_lap(rules: &[FaultRule]) -> Option<usize> {
+    let guarantee = &rules.last()?.guarantee;
+    let lap = rules.iter().rev().take_while(|it| it.laps.is_some() && it.guarantee == *guarantee);
+    lap.last().map(|rule| rule.number)
 }
 
 /// Plans all occurrences of a rule. A triggered rule has one, with a round for each time that it is
@@ -183,9 +199,10 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             vec![Occurrence { at: *at, rounds, ..of_rule() }]
         }
         When::AfterRecovery | When::AfterStart => {
-            let rounds = vec![round(rule, 1, random)];
             let after_start = rule.when == When::AfterStart;
-            vec![Occurrence { after_recovery: !after_start, after_start, rounds, ..of_rule() }]
+            let empty = Occurrence { after_recovery: !after_start, after_start, ..of_rule() };
+            let rounds = (1..=count).map(|lap| vec![round(rule, lap, random)]);
+            rounds.map(|rounds| Occurrence { rounds, ..empty.clone() }).collect()
         }
         When::On(trigger, _) => {
             let rounds = (1..=count).map(|number| round(rule, number, random)).collect();

@@ -1,4 +1,4 @@
-//! The nodes of a cluster, and the roles into which a system file groups them.
+//! The nodes of a cluster, the roles into which a system file groups them, and which are members.
 
 /// The most nodes of a cluster with roles.
 pub const ROLE_NODES_MAX: u32 = 32;
@@ -16,12 +16,29 @@ pub struct Role {
     pub serves: bool,
 }
 
-/// The nodes of a cluster. Without roles, every node votes and serves.
+/// What a node is to the cluster if its role has a vote, and it has none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// A member that gets the data.
+    Learner,
+    /// No member. It can join.
+    Spare,
+    /// An operator is adding it.
+    Joining,
+    /// An operator is removing it, or has just done so. It still has its clients.
+    Leaving,
+    /// No member, and it cannot join again.
+    Removed,
+}
+
+/// The nodes of a cluster. Without roles, every member votes and serves.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
     /// All nodes, in the order of the system file.
     pub nodes: Vec<String>,
     pub roles: Vec<Role>,
+    /// The nodes that lack the vote of their role.
+    pub standings: Vec<(String, Standing)>,
 }
 
 impl Layout {
@@ -32,7 +49,22 @@ impl Layout {
 
     /// Whether a node counts for majorities.
     pub fn votes(&self, node: &String) -> bool {
-        votes(&self.roles, node)
+        votes(&self.roles, node) && standing(&self.standings, node).is_none()
+    }
+
+    /// Whether a node is a part of the cluster, in any role.
+    pub fn is_member(&self, node: &String) -> bool {
+        is_member(&self.standings, node)
+    }
+
+    /// Returns the nodes that are a part of the cluster.
+    pub fn members(&self) -> Vec<String> {
+        self.nodes.iter().filter(|node| self.is_member(node)).cloned().collect()
+    }
+
+    /// Returns the voters and learners, which a list of members has.
+    pub fn listed(&self) -> Vec<String> {
+        self.members().into_iter().filter(|node| votes(&self.roles, node)).collect()
     }
 
     /// Whether clients use a node.
@@ -45,20 +77,28 @@ impl Layout {
         self.nodes.iter().filter(|node| self.votes(node)).cloned().collect()
     }
 
-    /// Returns the nodes that do not count for majorities.
+    /// Returns the members that do not count for majorities.
     pub fn non_voters(&self) -> Vec<String> {
-        self.nodes.iter().filter(|node| !self.votes(node)).cloned().collect()
+        self.members().into_iter().filter(|node| !self.votes(node)).collect()
     }
 
-    /// Returns the nodes that clients use.
+    /// Returns the members that clients use.
     pub fn serving(&self) -> Vec<String> {
-        self.nodes.iter().filter(|node| self.serves(node)).cloned().collect()
+        self.members().into_iter().filter(|node| self.serves(node)).collect()
     }
 }
 
 /// Whether a node counts for majorities in a cluster with these roles.
 pub(crate) fn votes(roles: &[Role], node: &String) -> bool {
     roles.iter().all(|role| role.votes || !role.nodes.contains(node))
+}
+
+pub(crate) fn standing(standings: &[(String, Standing)], node: &String) -> Option<Standing> {
+    standings.iter().find(|(name, _)| name == node).map(|(_, standing)| *standing)
+}
+
+pub(crate) fn is_member(standings: &[(String, Standing)], node: &String) -> bool {
+    matches!(standing(standings, node), None | Some(Standing::Learner))
 }
 
 #[cfg(test)]
@@ -70,6 +110,7 @@ impl Layout {
             Role { name: name.into(), nodes, votes, serves: !votes }
         };
         let roles = vec![role("proxy", 4, false), role("db", 3, true)];
-        Self { nodes: roles.iter().flat_map(|role| role.nodes.clone()).collect(), roles }
+        let nodes = roles.iter().flat_map(|role| role.nodes.clone()).collect();
+        Self { nodes, roles, standings: Vec::new() }
     }
 }

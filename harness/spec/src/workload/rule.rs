@@ -33,6 +33,8 @@ pub struct FaultRule {
     pub during: Option<Range<Duration>>,
     /// `needs`: the guarantees without which a gate leaves the rule out.
     pub needs: Vec<String>,
+    /// `per_node`: how often the rule is played, together with its neighbours that have this key.
+    pub laps: Option<usize>,
 }
 
 /// When a rule runs. Times count from the start of clients and faults.
@@ -101,6 +103,10 @@ pub(crate) struct RawRule {
     /// Leaves the rule out unless the gate has these guarantees too.
     #[serde(default)]
     needs: Vec<String>,
+    /// Plays a rule with `after: recovery` as often as the cluster has members. Such rules that
+    /// follow each other are repeated together.
+    #[serde(default)]
+    per_node: bool,
 }
 
 impl TryFrom<RawRule> for FaultRule {
@@ -121,6 +127,7 @@ impl TryFrom<RawRule> for FaultRule {
             sequence,
             guarantee,
             needs,
+            per_node,
         } = written;
         let times_max = times.map_or(1, |Times(times)| times);
         let when = match (every, at, on, after) {
@@ -141,6 +148,9 @@ impl TryFrom<RawRule> for FaultRule {
         if during.is_none() && when.is_storm() {
             return Err("a rule with `after` and `every` needs `during`, as in `during: 0s..1m`");
         }
+        if per_node && when != When::AfterRecovery {
+            return Err("`per_node` requires `after: recovery`, without `every`");
+        }
         if times.is_some() && !matches!(when, When::On(..)) {
             return Err("`times` requires `on`");
         }
@@ -157,8 +167,9 @@ impl TryFrom<RawRule> for FaultRule {
             _ => return Err("a rule has a fault, or one of `one_of`, `all_of` and `sequence`"),
         };
         let during = during.map(|Window(during)| during);
-        // The parser of the list of rules fills in the number.
-        Ok(Self { number: 0, when, steps, in_sequence, guarantee, during, needs })
+        // The parser of the list of rules fills in the number, and the defaults count the laps.
+        let laps = per_node.then_some(1);
+        Ok(Self { number: 0, when, steps, in_sequence, guarantee, during, needs, laps })
     }
 }
 

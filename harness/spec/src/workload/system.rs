@@ -12,7 +12,7 @@ use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
 use super::fault::DirectoryEntries;
-use super::layout::{Layout, Role};
+use super::layout::{Layout, Role, Standing};
 use super::limits::NodeLimits;
 use super::maelstrom::{LatencyDistribution, MaelstromProgram, SetWorkload, Topology};
 use super::protocol::Protocol;
@@ -86,8 +86,8 @@ pub struct SystemSection {
     /// The program for Maelstrom, if the nodes run one.
     #[serde(skip)]
     pub maelstrom: Option<Arc<MaelstromProgram>>,
-    /// The number of initial cluster members, counted from n1. The other nodes wait until they are
-    /// added. Defaults to all nodes.
+    /// The number of voters that form the cluster, counted from n1. The others are spares, which
+    /// the fault `members` can add. Defaults to all.
     #[serde(default)]
     pub members: Option<u32>,
     /// The minimum election timeout. Each node chooses random timeouts between this and twice as
@@ -198,7 +198,11 @@ impl SystemSection {
         } else {
             roles.iter().flat_map(|role| role.nodes.clone()).collect()
         };
-        Layout { nodes, roles }
+        let mut layout = Layout { nodes, roles, standings: Vec::new() };
+        let spares =
+            layout.voters().into_iter().skip(self.members.map_or(usize::MAX, |it| it as _));
+        layout.standings.extend(spares.map(|node| (node, Standing::Spare)));
+        layout
     }
 
     /// Returns the first voter, which stands for the system in reports.
@@ -268,8 +272,7 @@ impl SystemSection {
 
     /// Returns the names of the initial cluster members, if `members` is given.
     pub fn member_names(&self) -> Option<Vec<String>> {
-        let names = self.node_names();
-        self.members.map(|members| names.into_iter().take(members as usize).collect())
+        self.members.map(|_| self.layout().members())
     }
 }
 

@@ -38,8 +38,10 @@ pub enum Target {
     Followers,
     /// One of the current candidates, chosen at random.
     Candidate,
-    /// One running node, chosen at random.
+    /// One running member, chosen at random.
     Any,
+    /// A node that can become a voter: one that is no member, or else a learner.
+    Spare,
     /// A random set of running voters, as large as a minority of the voters can be.
     Minority,
     /// The first voters, as many as a minority can be.
@@ -48,7 +50,7 @@ pub enum Target {
     LastMinority,
     /// A random set of running voters, as small as a majority of the voters can be.
     Majority,
-    /// All running nodes; at one end of links, all nodes.
+    /// All running members; at one end of links, all nodes.
     #[default]
     All,
     /// The node of this name, such as `n1`.
@@ -91,7 +93,7 @@ schema!(Target, |_| json_schema!({
         {
             "enum": [
                 "leader", "follower", "followers", "candidate", "any", "minority", "majority",
-                "first minority", "last minority", "all", "clients"
+                "first minority", "last minority", "any spare", "all", "clients"
             ]
         },
         { "type": "string", "pattern": "^[$]?[A-Za-z0-9][A-Za-z0-9._-]*$" },
@@ -127,7 +129,7 @@ impl Target {
     /// Whether the target always resolves to a single node.
     pub fn is_one(&self) -> bool {
         match self {
-            Self::Leader | Self::Follower | Self::Candidate | Self::Any => true,
+            Self::Leader | Self::Follower | Self::Candidate | Self::Any | Self::Spare => true,
             Self::Node(_) | Self::Variable(_) | Self::LeaderOf(_) => true,
             Self::Followers
             | Self::Minority
@@ -176,6 +178,9 @@ impl Target {
         let lacks_minority = is_minority && voters < 3;
         require(!lacks_minority, &format!("a cluster of fewer than 3 {counted} has no minority"));
 
+        let lacks_spare = *self == Self::Spare && layout.standings.is_empty();
+        require(!lacks_spare, "there is no spare: set `system.members` to fewer than `nodes`");
+
         let named = self.named();
         for (place, name) in named.iter().enumerate() {
             require(nodes.contains(name), &unknown_node(name, layout));
@@ -214,6 +219,7 @@ impl Target {
             "followers" => Ok(Self::Followers),
             "candidate" => Ok(Self::Candidate),
             "any" => Ok(Self::Any),
+            "any spare" => Ok(Self::Spare),
             "minority" => Ok(Self::Minority),
             "first minority" => Ok(Self::FirstMinority),
             "last minority" => Ok(Self::LastMinority),
@@ -270,6 +276,7 @@ impl fmt::Display for Target {
             Self::Followers => "followers",
             Self::Candidate => "candidate",
             Self::Any => "any",
+            Self::Spare => "any spare",
             Self::Minority => "minority",
             Self::FirstMinority => "first minority",
             Self::LastMinority => "last minority",
@@ -333,7 +340,7 @@ mod tests {
     fn unknown_name_may_be_a_misspelt_role() {
         let problem = |name: &str, nodes: &[&str]| {
             let nodes: Vec<_> = nodes.iter().map(ToString::to_string).collect();
-            Target::Node(name.into()).problems(&Layout { nodes, roles: Vec::new() }).concat()
+            Target::Node(name.into()).problems(&Layout { nodes, ..Layout::default() }).concat()
         };
         assert_eq!(problem("n4", &["n1", "n2"]), "there is no node n4: the nodes are n1 to n2");
         assert!(problem("laeder", &["n1"]).contains("did you mean `leader`?"));

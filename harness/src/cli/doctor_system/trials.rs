@@ -167,7 +167,7 @@ fn actions(file: &SystemFile) -> Vec<Action> {
     if file.transfer_limit().is_some() {
         actions.push(Action::new(&["transfer"], vec![json!({ "transfer": "follower" })]));
     }
-    if file.changes_members() {
+    if file.members().is_some() {
         actions.push(Action::new(&["members"], vec![json!({ "replace": targets[0] })]));
     }
     for name in file.hooks.keys() {

@@ -1,6 +1,6 @@
 //! The defaults of a workload that depend on its system.
 
-use faultline_spec::workload::{SystemSection, Workload};
+use faultline_spec::workload::{Fault, FaultRule, RuleStep, SystemSection, Workload};
 use faultline_spec::yaml::Node;
 
 use crate::maelstrom::Api;
@@ -17,6 +17,8 @@ pub(super) fn complete(workload: &mut Workload, map: &Node) {
     complete_sizes(workload, map);
     workload.limit_waits();
     workload.stretch_storms();
+    complete_rules(workload);
+    complete_next_version(workload);
     match SystemFile::of(&workload.system) {
         Some(file) if file.has_no_leaders() => {
             workload.adapt_to_no_leader();
@@ -27,6 +29,35 @@ pub(super) fn complete(workload: &mut Workload, map: &Node) {
         }
         _ => {}
     }
+}
+
+/// Counts the laps of rules with `per_node`. A guarantee also suits a system without hooks, so it
+/// loses its steps for each of them.
+fn complete_rules(workload: &mut Workload) {
+    let members = workload.system.layout().members().len();
+    let has_hooks = SystemFile::of(&workload.system).is_some_and(|file| !file.hooks.is_empty());
+    for rule in &mut workload.faults {
+        rule.laps = rule.laps.map(|_| members);
+        if rule.guarantee.is_some() && !has_hooks {
+            rule.steps.retain(|step| !runs_each_hook(step));
+        }
+    }
+}
+
+/// An upgrade goes to the only version that the system file has.
+fn complete_next_version(workload: &mut Workload) {
+    let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
+    if let Some(file) = SystemFile::of(&workload.system)
+        && file.versions.len() == 1
+        && workload.system.next.is_none()
+        && faults.any(|fault| matches!(fault, Fault::Upgrade(_)))
+    {
+        workload.system.next = file.versions.keys().next().cloned();
+    }
+}
+
+fn runs_each_hook(step: &RuleStep) -> bool {
+    step.faults.iter().any(|it| matches!(&it.fault, Fault::Hook(hook) if hook.is_each()))
 }
 
 /// Fills in the numbers of nodes and keys, unless the workload has them.

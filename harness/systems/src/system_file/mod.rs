@@ -60,7 +60,7 @@ use self::probes::output::Output;
 use self::probes::readiness::{Readiness, probe_timeout};
 use self::suite::InstalledSuite;
 use super::{
-    Client, HookFailure, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System,
+    Client, HookFailure, Launch, MemberChange, Members, Monitor, NodeStart, Operator, Setup, System,
 };
 use crate::LogRule;
 use crate::SetupError;
@@ -71,6 +71,8 @@ use crate::launch::{Program, RestartPolicy};
 const HOOK_LIMIT: Duration = Duration::from_secs(10);
 /// How long to wait for a restarted node. Other faults wait meanwhile.
 const RESTART_LIMIT: Duration = Duration::from_secs(1);
+
+const NO_MEMBERS: &str = "the system file has no `members`";
 
 /// The system that a system file describes.
 #[derive(Debug)]
@@ -198,6 +200,28 @@ impl SystemFromFile {
         let scopes = &self.context.scopes;
         let scope = scopes[leader].clone().with("successor", scopes[successor].value("node"));
         transfer.send(&self.context.launcher, scope).await
+    }
+
+    /// Asks the node `through` for a change of a member. Returns the response as evidence, or why
+    /// the change was not made.
+    pub async fn change_member(
+        &self,
+        change: MemberChange,
+        member: &str,
+        through: &str,
+    ) -> Result<String, String> {
+        let rules = self.file.members().ok_or(NO_MEMBERS)?;
+        let mut member = self.as_member(member);
+        member["joins"] = (change == MemberChange::Add).into();
+        let scope = self.nodes.member_scope(through).with("member", member);
+        rules.change(change, &mut self.requester(), scope).await
+    }
+
+    /// Describes a node for the name `member` in templates.
+    fn as_member(&self, node: &str) -> serde_json::Value {
+        let mut member = self.nodes.member_scope(node).value("node").unwrap_or_default();
+        member["runs"] = self.output.started(node).is_some().into();
+        member
     }
 
     fn client_of(&self, kind: ObjectKind, spec: &ClientSpec, number: usize) -> Box<dyn Client> {
@@ -441,16 +465,11 @@ impl System for SystemFromFile {
         }
     }
 
-    async fn change_member(
-        &self,
-        change: MemberChange,
-        member: &str,
-        through: &str,
-    ) -> Result<String, String> {
-        let rules = self.file.members.as_ref().ok_or("the system file has no `members`")?;
-        let member = self.context.scopes[member].value("node");
-        let scope = self.context.scopes[through].clone().with("member", member);
-        rules.change(change, &mut self.requester(), scope).await
+    async fn members(&self, node: &str) -> Result<Members, String> {
+        let rules = self.file.members().ok_or(NO_MEMBERS)?;
+        let names = self.nodes.layout().nodes;
+        let candidates = Vec::from_iter(names.iter().map(|name| self.as_member(name)));
+        rules.listed(&candidates, &mut self.requester(), &self.nodes.member_scope(node)).await
     }
 
     fn fault_commands(&self) -> Option<&FaultCommands> {

@@ -33,7 +33,7 @@ impl Inject for PowerLoss {
         let mut random = stream(context.planned.seed, "torn writes");
         let system = context.system.system.clone();
         let recorder = context.system.recorder.clone();
-        let layout = context.system.layout.clone();
+        let layout = context.system.layout();
         let since = recorder.now().as_nanos() as u64;
         let (cluster, names, roles) = context.resolve(&self.node)?;
         let torn = self.torn.map(|torn| match torn.of {

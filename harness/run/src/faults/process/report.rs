@@ -31,8 +31,8 @@ impl Report {
         }
     }
 
-    /// Restarts a node, unless the run is over. Reports this after `done`, which describes what the
-    /// fault did to the node.
+    /// Restarts a node, unless the run is over or the node has left the cluster. Reports this after
+    /// `done`, which describes what the fault did to the node.
     pub(super) async fn bring_back(
         &mut self,
         cluster: &mut Cluster,
@@ -40,7 +40,7 @@ impl Report {
         done: String,
         mut line: NodeLine,
     ) {
-        if cluster.is_over() {
+        if cluster.is_over() || cluster.stays_down(node) {
             self.words.push(format!("{done}, permanently"));
             self.nodes.push(line);
             return;

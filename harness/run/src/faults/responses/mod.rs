@@ -64,7 +64,7 @@ impl Inject for Responses {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let InjectionContext { system, planned, roles } = context;
         let switch = system.network.switch().context("only the switch sees TCP connections")?;
-        let links = links_of_responses(self, &roles.view(&system.layout, planned.seed))?;
+        let links = links_of_responses(self, &roles.view(&system.layout(), planned.seed))?;
         let action = format!("{} on {}", self.describe(), counted(links.len(), "link"));
         let names: Vec<_> = links.iter().map(link_name).collect();
 

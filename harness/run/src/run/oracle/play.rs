@@ -151,6 +151,7 @@ impl<'a> Player<'a> {
     /// Waits as a rule with `after: recovery` does under `recovers_between_rules`.
     async fn await_recovery(&self) -> bool {
         let full = FullRecovery {
+            membership: Default::default(),
             recorder: self.recorder.clone(),
             system: Arc::new(self.server.clone()),
             steering: self.pool.steering.clone(),

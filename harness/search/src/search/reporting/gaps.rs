@@ -64,7 +64,7 @@ pub(crate) fn gaps(subject: &Subject) -> Vec<String> {
             has_majority && file.search.snapshots.is_none(),
             "no `search: { snapshots: … }`: it is not known whether a node catches up by a snapshot",
         ),
-        (has_majority && !file.changes_members(), "no `members`: no node is replaced"),
+        (has_majority && file.members().is_none(), "no `members`: no node is replaced"),
         (
             has_majority && subject.damage().is_none(),
             "no `search: { damage: GLOB }`: no file is corrupted",

@@ -1,6 +1,6 @@
 //! Collects what is wrong with the parameters of a fault.
 
-use crate::workload::{Layout, Target};
+use crate::workload::{Layout, Target, votes};
 
 /// An invalid parameter: the keys that lead to it within the fault, and the message.
 pub(crate) type ParameterError = (Vec<String>, String);
@@ -31,7 +31,7 @@ impl<'a> Errors<'a> {
     pub(super) fn only_voters(&mut self, key: &str, target: &Target) {
         let votes = match target {
             Target::OfRole(_, role) => self.layout.role(role).is_none_or(|role| role.votes),
-            _ => target.named().iter().all(|node| self.layout.votes(node)),
+            _ => target.named().iter().all(|node| votes(&self.layout.roles, node)),
         };
         self.require(votes, &[key], "the target must be a voter");
     }

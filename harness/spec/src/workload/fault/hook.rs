@@ -10,11 +10,18 @@ use crate::workload::Target;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
-    /// The name of the hook.
+    /// The name of the hook, or `*` for each hook of the file.
     pub name: String,
     /// The nodes to run it on; default `any`.
     #[serde(default = "any_node")]
     pub node: Target,
+}
+
+impl Hook {
+    /// Whether it stands for each hook of the system file.
+    pub fn is_each(&self) -> bool {
+        self.name == "*"
+    }
 }
 
 fn any_node() -> Target {

@@ -7,17 +7,18 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::{Errors, FaultSpec, Harm};
 use crate::workload::Target;
 
-/// A membership change. All but a removal are reverted when the fault ends.
+/// A membership change. All but `add` and `remove` are reverted when the fault ends.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(try_from = "RawMembers")]
 pub enum Members {
-    /// Demotes a voter to a learner, and promotes it again when the fault ends. A removal could not
-    /// be reverted, because node names are not reused.
+    /// Makes a non-voter a voter permanently.
+    Add(Target),
+    /// Demotes a voter to a learner, and promotes it again when the fault ends.
     Demote(Target),
     /// Promotes a non-voter, which first joins as a learner if necessary. It becomes a learner
     /// again when the fault ends.
     Promote(Target),
-    /// Replaces a voter by a non-voter in one joint change, and reverts this when the fault ends.
+    /// Replaces a voter by a non-voter, and reverts this when the fault ends.
     Replace {
         /// `replace`: the voter before and after the fault.
         node: Target,
@@ -32,6 +33,8 @@ pub enum Members {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Members")]
 struct RawMembers {
+    /// Makes a spare node a voter permanently.
+    add: Option<Target>,
     /// Demotes a voter to a learner, and promotes it again when the fault ends.
     demote: Option<Target>,
     /// Promotes a non-voter, which becomes a learner again when the fault ends.
@@ -40,7 +43,7 @@ struct RawMembers {
     replace: Option<Target>,
     /// The voter in place of the one in `replace`.
     by: Option<Target>,
-    /// Removes a voter permanently.
+    /// Removes a member permanently. It keeps running, and keeps its clients while the fault lasts.
     remove: Option<Target>,
 }
 
@@ -48,13 +51,16 @@ impl TryFrom<RawMembers> for Members {
     type Error = &'static str;
 
     fn try_from(written: RawMembers) -> Result<Self, Self::Error> {
-        let RawMembers { demote, promote, replace, by, remove } = written;
-        match (demote, promote, replace, by, remove) {
-            (Some(node), None, None, None, None) => Ok(Self::Demote(node)),
-            (None, Some(node), None, None, None) => Ok(Self::Promote(node)),
-            (None, None, Some(node), Some(by), None) => Ok(Self::Replace { node, by }),
-            (None, None, None, None, Some(node)) => Ok(Self::Remove(node)),
-            _ => Err("expected one of `demote`, `promote`, `remove`, or `replace` with `by`"),
+        let RawMembers { add, demote, promote, replace, by, remove } = written;
+        match (add, demote, promote, replace, by, remove) {
+            (Some(node), None, None, None, None, None) => Ok(Self::Add(node)),
+            (None, Some(node), None, None, None, None) => Ok(Self::Demote(node)),
+            (None, None, Some(node), None, None, None) => Ok(Self::Promote(node)),
+            (None, None, None, Some(node), Some(by), None) => Ok(Self::Replace { node, by }),
+            (None, None, None, None, None, Some(node)) => Ok(Self::Remove(node)),
+            _ => {
+                Err("expected one of `add`, `remove`, `demote`, `promote`, or `replace` with `by`")
+            }
         }
     }
 }
@@ -62,6 +68,7 @@ impl TryFrom<RawMembers> for Members {
 impl FaultSpec for Members {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         match self {
+            Self::Add(node) => vec![("add", node)],
             Self::Demote(node) => vec![("demote", node)],
             Self::Promote(node) => vec![("promote", node)],
             Self::Replace { node, by } => vec![("replace", node), ("by", by)],
@@ -70,22 +77,22 @@ impl FaultSpec for Members {
     }
 
     fn harm(&self) -> Harm<'_> {
-        Harm::Unknown
+        Harm::Nothing
     }
 
-    /// Requires new voters to be given by name, because no role selects a non-voter.
     fn validate(&self, errors: &mut Errors<'_>) {
         for (key, target) in self.targets() {
             errors.one_node(key, target);
+            errors.only_voters(key, target);
         }
         match self {
             Self::Demote(_) | Self::Remove(_) => {
                 let least = errors.nodes() >= 2;
                 errors.require(least, &[], "at least one voter must remain");
             }
-            Self::Promote(new) | Self::Replace { by: new, .. } => {
-                let named = matches!(new, Target::Node(_));
-                errors.require(named, &[], "name the new voter, such as n4");
+            Self::Add(new) | Self::Promote(new) | Self::Replace { by: new, .. } => {
+                let named = matches!(new, Target::Node(_) | Target::Spare | Target::Variable(_));
+                errors.require(named, &[], "name the new voter, such as n4 or `any spare`");
             }
         }
     }

@@ -27,6 +27,8 @@ const DEFAULT_DURATION: Duration = Duration::from_secs(30);
 
 const FOR_SNAPSHOTS: &str = "so that a short run takes and sends snapshots";
 const DEFAULT_RATE: &str = "200/s";
+/// How many nodes the guarantee about members adds.
+const SPARES: u32 = 2;
 
 /// What a new workload says.
 #[derive(Clone, Debug)]
@@ -134,15 +136,8 @@ impl Draft {
     fn system_section(&self) -> String {
         let key = if is_file(&self.system) { "file" } else { "kind" };
         let mut text = format!("system:\n  {key}: {}\n", server::scalar(&self.system));
-        if let Some(nodes) = self.nodes {
-            text += &format!("  nodes: {nodes}\n");
-        }
-        let versions = Vec::from_iter(self.file.iter().flat_map(|file| file.versions.keys()));
-        if let [next] = versions[..]
-            && self.has_fault("upgrade")
-        {
-            text += &format!("  next: {}\n", server::scalar(next));
-        }
+        text += &self.sizes();
+        text += &self.next_version();
         if self.system == "raft" {
             text += &format!("  snapshot_entries: 20   # {FOR_SNAPSHOTS}\n");
         } else if self.has_fault("power_loss") {
@@ -154,6 +149,26 @@ impl Draft {
             text += &format!("  with: {}   # {FOR_SNAPSHOTS}\n", in_line(&json!(snapshots.with)));
         }
         text
+    }
+
+    fn sizes(&self) -> String {
+        match self.nodes {
+            None => String::new(),
+            Some(nodes) if self.guarantees.contains(&steps::OF_MEMBERS) => format!(
+                "  nodes: {}\n  members: {}   # at the start; the other nodes are spares\n",
+                nodes + SPARES,
+                self.voters()
+            ),
+            Some(nodes) => format!("  nodes: {nodes}\n"),
+        }
+    }
+
+    /// A file with a single version needs no `next`.
+    fn next_version(&self) -> String {
+        let versions = Vec::from_iter(self.file.iter().flat_map(|file| file.versions.keys()));
+        let [first, _, ..] = versions[..] else { return String::new() };
+        let mark = if self.has_fault("upgrade") { "" } else { "# " };
+        format!("  {mark}next: {}   # which of `versions` to upgrade to\n", server::scalar(first))
     }
 
     /// Whether some rule has a fault of this kind.
@@ -206,8 +221,8 @@ impl Draft {
             _ => "  keys: 8\n",
         };
         let client = self.file.as_ref().and_then(|file| file.clients.get(&ObjectKind::Register));
-        // A user's adapter may lack it, and only a run would show that.
-        let is_adapter = matches!(client, Some(ClientSpec::Adapter(_))) && is_file(&self.system);
+        // An adapter may lack it, and only a run would show that.
+        let is_adapter = matches!(client, Some(ClientSpec::Adapter(_)));
         let lacks_cas =
             self.avoids_cas || is_adapter || client.is_some_and(|it| !it.performs("cas"));
         if kind == "register" && lacks_cas {
@@ -240,6 +255,15 @@ impl Draft {
             self.guarantees.iter().flat_map(|it| Guarantee::built_in(it))
         {
             text += &format!("  - {name:width$}   # {promise}\n");
+        }
+        if self.file.is_some() {
+            text +=
+                "  # Add these if you promise them. Upgrades need `versions` in the system file.\n";
+            for Guarantee { name, promise, .. } in
+                steps::OF_DEPLOYMENT.iter().flat_map(|it| Guarantee::built_in(it))
+            {
+                text += &format!("  # - {name}   # {promise}\n");
+            }
         }
         text
     }

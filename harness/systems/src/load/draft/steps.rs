@@ -18,6 +18,11 @@ const OF_CLUSTER: &[&str] = &["fails-over", "replicas-catch-up"];
 const OF_LEADER: &[&str] = &["survives-elections"];
 const OF_STORAGE: &[&str] = &["survives-slow-disk", "survives-crash", "survives-power-loss"];
 
+/// It comes last, because the reference node cannot add again what it has removed.
+pub(super) const OF_MEMBERS: &str = "survives-member-changes";
+/// Only the team of a system knows whether it promises these.
+pub(super) const OF_DEPLOYMENT: &[&str] = &["survives-upgrade", "survives-rollback"];
+
 /// What kind of cluster a workload tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
@@ -32,7 +37,7 @@ impl Topology {
     pub fn guarantees(self) -> Vec<&'static str> {
         let mut all = self.orderly_guarantees();
         if self != Self::Single {
-            all.extend(["survives-disk-errors", "survives-storm"]);
+            all.extend(["survives-disk-errors", "survives-storm", OF_MEMBERS]);
         }
         all
     }

@@ -151,7 +151,8 @@ impl Validation<'_> {
             let message = "must be at least 100ms, because heartbeats are sent every 50ms";
             self.require(long_enough, &path!["system", key], message);
         }
-        let members = system.members.is_none_or(|members| (1..=system.nodes).contains(&members));
+        let voters = system.layout().voters().len() as u32;
+        let members = system.members.is_none_or(|members| members > 0 && members == voters);
         let message = "must be from 1 to the number of nodes";
         self.require(members, &path!["system", "members"], message);
         let is_some_entries = system.snapshot_entries != Some(0);

@@ -44,7 +44,8 @@ impl<'a> Platform<'a> {
 fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) -> Option<String> {
     let message = match (fault, platform) {
         (Fault::Hook(hook), Custom(file) | Existing(file)) => {
-            return unknown_hook(file, &hook.name);
+            let has_any = hook.is_each() && !file.hooks.is_empty();
+            return unknown_hook(file, &hook.name).filter(|_| !has_any);
         }
         (Fault::Hook(_), Reference | Maelstrom) => "hooks need a system file",
         (Fault::Hook(_) | Fault::Replace(_), Simulation) => {
@@ -107,15 +108,11 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
             "Maelstrom programs support neither membership changes nor operator actions"
         }
         (Fault::Members(_) | Fault::Transfer(_), Reference | Simulation) => return None,
-        (Fault::Members(_), Custom(_)) => {
-            "only the reference node supports these membership changes: use `replace` to remove a \
-             node and add it again"
-        }
         (Fault::Replace(_), Reference) => {
             "the reference node never reuses a node name: use `members: { replace: …, by: … }`"
         }
-        (Fault::Replace(_), Custom(file)) => {
-            if file.changes_members() {
+        (Fault::Members(_) | Fault::Replace(_), Custom(file)) => {
+            if file.members().is_some() {
                 return None;
             }
             return Some(format!(

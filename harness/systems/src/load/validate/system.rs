@@ -184,7 +184,6 @@ impl Validation<'_> {
         let clients = &self.workload.clients;
         let expect = &self.workload.expect;
         for (section, key, is_given) in [
-            ("system", "members", system.members.is_some()),
             ("system", "election_timeout", system.election_timeout.is_some()),
             ("system", "first_election_timeout", system.first_election_timeout.is_some()),
             ("system", "snapshot_entries", system.snapshot_entries.is_some()),
@@ -198,6 +197,9 @@ impl Validation<'_> {
             let message = format!("`{key}` applies only to the reference node (`kind: raft`)");
             self.require(!is_given, &path![section, key], message);
         }
+        let can_add = SystemFile::of(system).is_some_and(|file| file.members().is_some());
+        let message = "spare nodes need `members` in the system file, which says how to add one";
+        self.require(system.members.is_none() || can_add, &path!["system", "members"], message);
         let message = "`links: relay` applies only to the reference node (`kind: raft`)";
         self.require(system.links != Some(LinkKind::Relay), &path!["system", "links"], message);
     }

@@ -53,6 +53,10 @@ pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     }
     if let Some(members) = &file.members {
         members.requests().for_each(|request| ask("members", request, &[], &scope));
+        if let Some(Asked { request, rules }) = &members.list {
+            ask("members", request, &[&Some(rules.voter.clone()), &rules.learner], &scope);
+        }
+        tried.push((vec!["members"], members.check()));
     }
 
     let step_scope = with_fields(&scope, json!({ "incarnation": 1 })).with("keys", ["k0"]);
@@ -159,7 +163,8 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let directories =
         json!({ "data": "/data", "files": "/files", "root": "/root", "here": "/here" });
     let scope = if file.is_existing_cluster() { scope } else { with_fields(&scope, directories) };
-    let member = scope.value("node");
+    let scope = with_fields(&scope, json!({ "generation": 0 }));
+    let member = with_fields(&scope, json!({ "joins": false, "runs": true })).value("node");
     let others = scope.value("peers");
     keep::made_up(&scope, file.kept_names())
         .with("member", member)
@@ -180,5 +185,5 @@ fn layout(file: &SystemFile) -> Layout {
     } else {
         roles.iter().flat_map(|role| role.nodes.clone()).collect()
     };
-    Layout { nodes, roles }
+    Layout { nodes, roles, standings: Vec::new() }
 }

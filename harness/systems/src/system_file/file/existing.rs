@@ -142,7 +142,7 @@ impl SystemFile {
             }
         }
         if self.members.is_some() {
-            let message = "`members` is for `replace`, which starts nodes: for an existing \
+            let message = "`members` is for faults that start nodes: for an existing \
                  cluster, write hooks with `begin` and `end`";
             refuse("members", message);
         }

@@ -10,7 +10,7 @@ mod extends;
 pub(crate) mod hooks;
 pub(crate) mod keep;
 pub(crate) mod key_leader;
-pub(crate) mod members;
+pub mod members;
 mod node;
 mod prepare;
 mod problems;
@@ -452,9 +452,13 @@ impl SystemFile {
         matches!(self.leader, Leadership::None)
     }
 
-    /// Whether the file says how to add and remove members.
-    pub fn changes_members(&self) -> bool {
-        self.members.is_some()
+    /// Returns how to add and remove members, if the file says so.
+    pub fn members(&self) -> Option<&MemberRules> {
+        self.members.as_ref()
+    }
+
+    pub fn hook_names(&self) -> impl Iterator<Item = &str> {
+        self.hooks.keys().map(String::as_str)
     }
 
     pub fn has_status(&self) -> bool {

@@ -6,6 +6,8 @@ use faultline_spec::template::Scope;
 use faultline_spec::workload::{Layout, Role};
 use serde_json::{Value, json};
 
+use crate::Membership;
+
 /// Returns `node`, `nodes`, `peers` and `roles` for the node at the place `own` among all.
 pub(crate) fn scope_among(all: &[Value], own: usize, layout: &Layout) -> Scope {
     let peers = [&all[..own], &all[own + 1..]].concat();
@@ -18,10 +20,35 @@ pub(crate) fn scope_among(all: &[Value], own: usize, layout: &Layout) -> Scope {
     if roles.is_empty() { scope } else { scope.with("roles", roles) }
 }
 
+/// Reduces `nodes`, `peers` and `roles` to the present members and the node `own`.
+pub(crate) fn among_members(scope: &Scope, own: &str, membership: &Membership) -> Scope {
+    let Some(Value::Array(mut all)) = scope.value("nodes") else { return scope.clone() };
+    all.retain(|node| {
+        node["name"].as_str().is_some_and(|it| it == own || !membership.has_left(it))
+    });
+    for node in &mut all {
+        node["generation"] = membership.joins(node["name"].as_str().unwrap_or_default()).into();
+    }
+    let place = all.iter().position(|node| node["name"] == own).unwrap_or_default();
+    let narrowed = scope_among(&all, place, &membership.layout());
+
+    // The node itself has more fields than its peers see.
+    let mut node = scope.value("node").unwrap_or_default();
+    node["generation"] = membership.joins(own).into();
+    let mut scope = scope.clone().with("node", node);
+    for name in ["nodes", "peers", "roles"] {
+        if let Some(value) = narrowed.value(name) {
+            scope = scope.with(name, value);
+        }
+    }
+    scope
+}
+
 /// Describes the nodes that the harness starts.
 pub(crate) fn nodes(layout: &Layout, address: impl Fn(&str) -> Option<String>) -> Vec<Value> {
     let describe = |(number, name): (usize, &String)| {
-        let mut node = json!({ "name": name, "number": number, "address": address(name) });
+        let mut node =
+            json!({ "name": name, "number": number, "address": address(name), "generation": 0 });
         for role in &layout.roles {
             if let Some(index) = role.nodes.iter().position(|known| known == name) {
                 node["role"] = json!(role.name);

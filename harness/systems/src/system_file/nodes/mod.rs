@@ -43,6 +43,7 @@ use self::sdk::Sdk;
 use self::shared::Share;
 use self::site::Site;
 use super::file::{COPIES, INITIALIZE_LIMIT, NodeSpec, SystemFile, Tmp, topology};
+use crate::Membership;
 use crate::launch::{Launch, NodeStart, Program};
 use crate::setup::Setup;
 
@@ -68,6 +69,7 @@ pub(crate) struct Nodes {
     /// The keys of the workload, as the system sees them.
     keys: Vec<String>,
     system: SystemSection,
+    membership: Membership,
     spawner: Spawner,
     namespaces: BTreeMap<String, Arc<Namespace>>,
     /// Collects SDK records, if the workload has commands.
@@ -133,6 +135,7 @@ impl Nodes {
             kept,
             keys: keys::names(setup),
             system: system.clone(),
+            membership: setup.membership.clone(),
             spawner: setup.spawner.clone(),
             namespaces: names.iter().filter_map(namespace).collect(),
         };
@@ -162,7 +165,7 @@ impl Nodes {
     }
 
     pub(crate) fn layout(&self) -> Layout {
-        self.system.layout()
+        self.membership.layout()
     }
 
     /// Returns the names for templates of clients, by node.
@@ -173,12 +176,21 @@ impl Nodes {
     /// Returns the names for templates that ask a node whether it is ready. They are those of the
     /// node itself: a relay accepts connections before the node does.
     pub(crate) fn ready_scope(&self, node: &str, incarnation: u64) -> Scope {
-        with_incarnation(&self.own[node], incarnation)
+        with_incarnation(&self.among_members(&self.own[node], node), incarnation)
     }
 
     /// Returns the names for templates of `setup`.
     pub(crate) fn step_scope(&self, node: &str, incarnation: u64) -> Scope {
-        with_incarnation(&self.scopes[node], incarnation).with("keys", &self.keys)
+        with_incarnation(&self.member_scope(node), incarnation).with("keys", &self.keys)
+    }
+
+    /// Returns the names for templates of an operator, who knows the present members.
+    pub(crate) fn member_scope(&self, node: &str) -> Scope {
+        self.among_members(&self.scopes[node], node)
+    }
+
+    fn among_members(&self, scope: &Scope, node: &str) -> Scope {
+        topology::among_members(scope, node, &self.membership)
     }
 
     pub(crate) fn kept(&self) -> &Kept {
@@ -247,7 +259,7 @@ impl Nodes {
     fn first_scope(&self, node: &str, upgraded: bool) -> Scope {
         let bootstrap = None;
         let memory = None;
-        self.scope(NodeStart { node, incarnation: 1, upgraded, joins: false, bootstrap, memory })
+        self.scope(NodeStart { node, incarnation: 1, upgraded, bootstrap, memory })
     }
 
     /// Runs a program or an image to its end, beside the clients. `directory` names its directory.
@@ -329,13 +341,14 @@ impl Nodes {
 
     /// Returns the names for the templates of a start.
     fn scope(&self, start: NodeStart<'_>) -> Scope {
-        let scope = self.own[start.node].clone();
+        let scope = self.among_members(&self.own[start.node], start.node);
         let [current, next] = &self.values[start.node];
         let values = if start.upgraded { next } else { current };
         let mut node = scope.value("node").unwrap_or_default();
         node["incarnation"] = start.incarnation.into();
-        node["joins"] = start.joins.into();
-        node["prepared"] = (self.is_prepared && start.incarnation == 1).into();
+        let joins = self.membership.joins(start.node) > 0;
+        node["joins"] = joins.into();
+        node["prepared"] = (self.is_prepared && start.incarnation == 1 && !joins).into();
         node["bootstraps"] = (start.bootstrap == Some(start.node)).into();
         node["rejoins"] =
             start.bootstrap.filter(|name| *name != start.node).unwrap_or_default().into();

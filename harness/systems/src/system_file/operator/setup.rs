@@ -22,7 +22,8 @@ impl SystemFile {
             if is_prepared && !step.follows_every_start() {
                 continue;
             }
-            for node in &step.targets(&nodes.layout()) {
+            let layout = nodes.layout();
+            for node in step.targets(&layout).iter().filter(|node| layout.is_member(node)) {
                 step.run(number, &nodes.step_scope(node, 1), nodes, self).await.map_err(|why| {
                     let place = match step.action {
                         Action::Request(_) => format!(" on {node}"),

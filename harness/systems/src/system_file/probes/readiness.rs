@@ -56,7 +56,7 @@ impl Readiness {
     /// Notes that the process of a node starts now.
     pub(crate) fn started(&self, node: &str, incarnation: u64) {
         let done = CancellationToken::new();
-        let is_restart = incarnation > 1 && self.is_set_up.load(Ordering::Relaxed);
+        let is_restart = self.is_set_up.load(Ordering::Relaxed);
         let prober = self.prober.clone();
         let name = node.to_string();
         let signal = done.clone();
@@ -105,7 +105,8 @@ impl Readiness {
     /// Sends the probe `rejoined` to a node, if it votes. A gateway has no data to catch up on.
     pub(crate) async fn has_rejoined(&self, node: &str) -> Result<(), String> {
         let Prober { file, nodes, .. } = &*self.prober;
-        let probe = file.rejoined.as_ref().filter(|_| nodes.layout().votes(&node.into()));
+        let probe =
+            file.rejoined.as_ref().filter(|_| nodes.layout().listed().contains(&node.into()));
         let Some(Asked { request, rules }) = probe else { return Ok(()) };
         let incarnation = lock(&self.starts).get(node).map_or(0, |start| start.incarnation);
         let scope = nodes.ready_scope(node, incarnation);
@@ -133,7 +134,7 @@ impl Readiness {
     pub(crate) async fn agreed(&self, ready: &Asked<ReadyRules>) {
         let Some(agree) = &ready.rules.agree else { return };
         let mut requester = self.prober.requester();
-        let mut nodes = self.prober.nodes.layout().nodes;
+        let mut nodes = self.prober.nodes.layout().members();
         // Sections are compared by address: each node has that of its role or that of the file.
         nodes.retain(|node| std::ptr::eq(self.prober.file.ready_of(node), ready));
         loop {

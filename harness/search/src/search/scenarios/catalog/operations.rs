@@ -73,7 +73,7 @@ fn damages(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
 
 /// The victim rejoins with an empty disk, and another node is killed.
 fn replacements(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
-    if !writer.subject.file.as_ref().is_some_and(|file| file.changes_members()) {
+    if !writer.subject.file.as_ref().is_some_and(|file| file.members().is_some()) {
         return Vec::new();
     }
     let scenario = |(when, pause): (&str, Vec<Value>)| {

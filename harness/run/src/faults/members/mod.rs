@@ -1,13 +1,24 @@
-//! Membership changes. Evidence: the members before and after, with the log entry that says so.
+//! Membership changes. Evidence: the members before and after.
+//!
+//! The reference node makes a whole change in one request. For other systems, `by_system_file`
+//! changes one node after the other.
+
+mod by_system_file;
+mod joining;
+mod lists;
 
 use anyhow::{bail, ensure};
 use async_trait::async_trait;
-use checker::nemesis::FaultLine;
+use checker::nemesis::{FaultLine, NodeLine};
 use faultline_spec::plan::{self, ClusterView};
-use faultline_spec::workload::{Members, Target};
+use faultline_spec::workload::{Members, Standing, Target};
 use faultline_systems::Members as Known;
 use serde_json::{Value, json};
 
+pub(super) use self::by_system_file::{FileOperator, follow_list};
+pub(crate) use self::joining::Joins;
+pub(super) use self::joining::{JoinRequest, JoinResult, JoinStep};
+pub(crate) use self::lists::lists_of;
 use super::effect::Effect;
 use super::injection::{Injected, Injection, Request};
 use super::operator::{Edit, OperatorActions};
@@ -16,12 +27,15 @@ use super::system::TestedSystem;
 
 /// A membership change, and how to undo it.
 struct MembershipChange {
-    /// The edit that undoes the change. None for a removal, which is permanent.
+    edit: Edit,
+    /// The edit that undoes the change. None if it is permanent.
     back: Option<Edit>,
     before: Known,
     after: Known,
     /// The members after `back` was applied. None until that was tried.
     restored: Option<anyhow::Result<Known>>,
+    /// The nodes that have joined again with an empty disk.
+    wiped: Vec<NodeLine>,
 }
 
 #[async_trait]
@@ -33,51 +47,108 @@ impl Request for Members {
         view: &ClusterView<'_>,
         _roles: &Roles,
     ) -> anyhow::Result<Injection> {
-        let mut session = operator.session()?;
-        let before = session.members().await?;
-        let (action, edit, back) = resolve(self, &before, view)?;
-
-        // A new voter must first join as a learner.
-        let newcomers = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
-        session.edit(&Edit { learners: newcomers, ..Edit::default() }).await?;
-        let after = session.edit(&edit).await?;
-        let evidence = change_line(&before, &after);
-        let change = MembershipChange { back, before, after, restored: None };
+        let began = operator.recorder.now();
+        let before = present_members(operator).await?;
+        let standings = &operator.membership.layout().standings;
+        let (action, edit, back) = resolve(self, &before, &ClusterView { standings, ..*view })?;
+        let mut wiped = Vec::new();
+        let after = match FileOperator::new(operator) {
+            Some(by_file) => edit_by_file(by_file, &edit, &mut wiped).await.inspect_err(|why| {
+                // The members stay in doubt, and a storm must not pass with weaker checks.
+                operator.recorder.record_problem(&format!("a change of members failed: {why:#}"));
+            })?,
+            None => edit_reference(operator, &edit, &before).await?,
+        };
+        // The change affects the cluster long before it is complete.
+        let evidence = change_line(&before, &after).began_ns(began);
+        let change = MembershipChange { edit, back, before, after, restored: None, wiped };
         Ok(Injection::new(action, evidence, change))
     }
 }
 
 #[async_trait]
 impl Injected for MembershipChange {
-    fn must_ask(&self, _run_is_over: bool) -> bool {
-        true
+    fn must_ask(&self, run_is_over: bool) -> bool {
+        self.back.is_some() && !run_is_over
     }
 
-    /// Changes the members back, where that is possible.
     async fn ask(&mut self, operator: &OperatorActions) {
-        if let Some(back) = &self.back {
-            self.restored = Some(operator.undo(back).await);
-        }
+        let Some(back) = &self.back else { return };
+        self.restored = Some(match FileOperator::new(operator) {
+            Some(by_file) => edit_by_file(by_file, back, &mut self.wiped).await,
+            None => operator.undo(back).await,
+        });
     }
 
-    async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
-        let Self { before, after, restored, .. } = *self;
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        self.dismiss_clients(system);
+        let Self { before, after, restored, wiped, .. } = *self;
         let mut evidence = change_line(&before, &after);
-        let from = voter_names(&before);
-        let to = voter_names(&after);
-        let index = after.index;
-        let mut effect = format!("voters {from}, with entry {index} {to}");
+        if !wiped.is_empty() {
+            evidence = evidence.nodes(wiped);
+        }
+        let mut effect = format!("{before}, then {after}");
         let healed = !matches!(restored, Some(Err(_)));
         match restored {
             None => effect += ", permanently",
             Some(Ok(restored)) => {
-                effect += &format!(", with entry {} {}", restored.index, voter_names(&restored));
+                effect += &format!(", then {restored}");
                 evidence = evidence.detail("restored", to_json(&restored));
             }
             Some(Err(error)) => effect += &format!(", not changed back: {error:#}"),
         }
-        Effect { effective: before.voters != after.voters, healed, effect, evidence }
+        let effective = (before.voters, before.learners) != (after.voters, after.learners);
+        Effect { effective, healed, effect, evidence }
     }
+}
+
+impl MembershipChange {
+    /// Takes the clients away from the nodes that have left.
+    fn dismiss_clients(&self, system: &TestedSystem) {
+        let edits = self.back.iter().chain([&self.edit]);
+        for node in edits.flat_map(|edit| edit.learners.iter().chain(&edit.removed)) {
+            if system.membership.has_left(node) {
+                system.membership.set_standing(node, Some(Standing::Spare));
+            }
+        }
+    }
+}
+
+async fn present_members(operator: &OperatorActions) -> anyhow::Result<Known> {
+    if let Some(by_file) = FileOperator::new(operator) {
+        return Ok(by_file.members().await);
+    }
+    let members = operator.session()?.members().await?;
+    operator.membership.follow(&members);
+    Ok(members)
+}
+
+async fn edit_by_file(
+    mut operator: FileOperator<'_>,
+    edit: &Edit,
+    wiped: &mut Vec<NodeLine>,
+) -> anyhow::Result<Known> {
+    let members = operator.edit(edit).await;
+    wiped.extend(operator.wiped.iter().map(|(node, aside)| NodeLine::new(node).aside(aside)));
+    members
+}
+
+async fn edit_reference(
+    operator: &OperatorActions,
+    edit: &Edit,
+    before: &Known,
+) -> anyhow::Result<Known> {
+    let mut session = operator.session()?;
+    // A new voter must first join as a learner.
+    let newcomers = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
+    session.edit(&Edit { learners: newcomers, ..Edit::default() }).await?;
+    for node in &edit.removed {
+        operator.membership.set_standing(node, Some(Standing::Leaving));
+    }
+    session.edit(edit).await.inspect_err(|_| {
+        // Its status will show what has become of the node.
+        edit.removed.iter().for_each(|node| operator.membership.set_standing(node, None));
+    })
 }
 
 /// Resolves a fault against the current members. Returns its description, the edit that injects
@@ -95,6 +166,10 @@ fn resolve(
         Ok(id)
     };
     Ok(match members {
+        Members::Add(target) => {
+            let id = newcomer(target)?;
+            (format!("{id} is added"), votes(id), None)
+        }
         Members::Demote(target) => {
             let id = voter(target, &now.voters, view)?;
             (format!("{id} votes no more"), learns(id.clone()), Some(votes(id)))
@@ -114,7 +189,8 @@ fn resolve(
             (format!("{new} votes instead of {out}"), swap(&new, &out), Some(swap(&out, &new)))
         }
         Members::Remove(target) => {
-            let id = voter(target, &now.voters, view)?;
+            let id = voter(target, &[&now.voters[..], &now.learners].concat(), view)?;
+            ensure!(now.voters != [id.as_str()], "{id} is the last voter");
             (format!("{id} is removed"), Edit { removed: vec![id], ..Edit::default() }, None)
         }
     })
@@ -146,10 +222,6 @@ fn change_line(before: &Known, after: &Known) -> FaultLine {
 fn to_json(members: &Known) -> Value {
     let Known { index, voters, learners, removed, .. } = members;
     json!({ "index": index, "voters": voters, "learners": learners, "removed": removed })
-}
-
-fn voter_names(members: &Known) -> String {
-    members.voters.join(" ")
 }
 
 #[cfg(test)]
@@ -205,6 +277,7 @@ mod tests {
         check(&Members::Promote(node("n1")), Err("n1 votes already"));
         check(&replace("n1", "n5"), Ok((&[2, 3, 5], &[1, 4])));
         check(&replace("n1", "n2"), Err("n2 votes already"));
+        check(&Members::Add(node("n5")), Ok((&[1, 2, 3, 5], &[4])));
         check(&Members::Remove(node("n3")), Ok((&[1, 2], &[4])));
         check(&Members::Remove(Target::All), Err("one node is meant, not 3"));
     }

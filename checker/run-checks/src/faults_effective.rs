@@ -89,6 +89,7 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> CheckReport {
         doubts.push(format!("no fault {had} an effect"));
     }
     doubts.extend(unclean(history));
+    doubts.extend(unknown_processes(history));
 
     let injections = Injections::of(history, &faults);
     let mut affected = Vec::new();
@@ -185,6 +186,18 @@ fn may_miss<'a>(history: &'a History, rules: &[RuleExpectation]) -> BTreeSet<&'a
         .filter_map(|event| event.fault.as_deref())
         .chain(waived(history))
         .collect()
+}
+
+/// Names the processes that faults looked for and never found. A process may be absent for a while,
+/// but a misspelt name must not pass as the bad luck of a rule that may miss.
+fn unknown_processes(history: &History) -> Vec<String> {
+    let lines = history.nemesis().iter().map(FaultLine::of);
+    let nodes = lines.clone().flat_map(|line| line.nodes());
+    let found = BTreeSet::from_iter(nodes.filter_map(|node| node.process()));
+    // The caller that requested a rejected fault got its error.
+    let scheduled = lines.filter(|line| line.rejected() != Some(true));
+    let missing = BTreeSet::from_iter(scheduled.filter_map(|line| line.missing_process()));
+    missing.difference(&found).map(|name| format!("no fault found a process `{name}`")).collect()
 }
 
 /// Faults that were not healed, or let through what they should have stopped.

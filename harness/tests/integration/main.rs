@@ -14,6 +14,7 @@ mod existing_clusters;
 mod failover;
 mod final_requests;
 mod first_gate;
+mod gray_failures;
 mod host_network;
 mod images;
 mod incidents;

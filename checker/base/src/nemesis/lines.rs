@@ -119,6 +119,7 @@ lines! {
         warnings: texts,
         notes: texts,
         failed_hook: node,
+        missing_process: text,
         nodes: nodes,
         cut: texts,
         links: json,
@@ -160,6 +161,7 @@ lines! {
     NodeLine {
         node: text,
         pid: number,
+        process: text,
         new_pid: number,
         incarnation: number,
         status: text,

@@ -7,12 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use faultline_base::proc;
+use procfs::process::Stat;
 use rustix::process::{Pid, Signal, getpgid, kill_process_group};
 
 use super::tree::{children, raw, signal_each, trees};
 
 /// How often to look for processes that were forked while the others were stopped.
 const STOP_ROUNDS_MAX: usize = 100;
+/// The kernel keeps this much of the name of a process.
+const NAME_BYTES_MAX: usize = 15;
 
 /// The families whose main process runs, by its pid.
 static FAMILIES: Mutex<BTreeMap<u32, Family>> = Mutex::new(BTreeMap::new());
@@ -35,6 +39,8 @@ struct Members {
     /// The process groups that have received that signal.
     signalled: Vec<Pid>,
     is_paused: bool,
+    /// The processes that are paused by themselves. They stay so when the others resume.
+    paused_alone: BTreeSet<u32>,
     /// How many programs are about to be added.
     joining: usize,
 }
@@ -96,6 +102,31 @@ impl Family {
         lock(&self.0).pids()
     }
 
+    /// Returns the live processes that have a name in `ps -e`, oldest first.
+    pub fn named(&self, name: &str) -> Vec<u32> {
+        let name = String::from_utf8_lossy(&name.as_bytes()[..name.len().min(NAME_BYTES_MAX)]);
+        let mut named = Vec::from_iter(self.live().filter(|stat| stat.comm == name));
+        // The sort is stable, so a parent precedes a child that started in the same tick.
+        named.sort_by_key(|stat| stat.starttime);
+        named.iter().map(|stat| stat.pid.cast_unsigned()).collect()
+    }
+
+    /// Returns the names of the live processes, as `ps -e` shows them.
+    pub fn names(&self) -> BTreeSet<String> {
+        self.live().map(|stat| stat.comm).collect()
+    }
+
+    fn live(&self) -> impl Iterator<Item = Stat> {
+        self.pids().into_iter().flat_map(proc::stat).filter(|stat| stat.state != 'Z')
+    }
+
+    /// Returns a program that was [added](Self::add), and then all that it has started.
+    pub fn pids_of(&self, program: u32) -> Vec<u32> {
+        let keepers = lock(&self.0).keepers.clone();
+        let roots = keepers.into_iter().map(children).find(|roots| roots.contains(&program));
+        trees(roots.unwrap_or_default())
+    }
+
     /// Whether all processes are gone, with their threads, files and locks.
     pub fn is_gone(&self) -> bool {
         let mut members = lock(&self.0);
@@ -119,7 +150,28 @@ impl Family {
     pub fn resume(&self) {
         let mut members = lock(&self.0);
         members.is_paused = false;
-        signal_each(members.pids().into_iter().rev(), Signal::CONT);
+        members.resume();
+    }
+
+    /// Stops some of the processes, until [`Self::resume_only`] or the end of all.
+    pub fn pause_only(&self, pids: &[u32]) {
+        let mut members = lock(&self.0);
+        members.paused_alone.extend(pids);
+        members.signal_only(pids, Signal::STOP);
+    }
+
+    /// Undoes [`Self::pause_only`]. While all processes are paused, these wait for the others.
+    pub fn resume_only(&self, pids: &[u32]) {
+        let mut members = lock(&self.0);
+        members.paused_alone.retain(|pid| !pids.contains(pid));
+        if !members.is_paused {
+            members.signal_only(pids, Signal::CONT);
+        }
+    }
+
+    /// Kills some of the processes.
+    pub fn kill_only(&self, pids: &[u32]) {
+        lock(&self.0).signal_only(pids, Signal::KILL);
     }
 
     /// Begins to end the processes. SIGKILL goes to all. Another signal is a request, and goes to
@@ -168,6 +220,20 @@ impl Members {
 
     fn pids(&mut self) -> Vec<u32> {
         trees(self.roots())
+    }
+
+    /// Signals those of some processes that still belong to the node, because pids are reused.
+    fn signal_only(&mut self, pids: &[u32], signal: Signal) {
+        signal_each(self.pids().into_iter().filter(|pid| pids.contains(pid)), signal);
+    }
+
+    fn resume(&mut self) {
+        let mut pids = self.pids();
+        // A stopped process would not hear the request to end.
+        if self.ending.is_none() {
+            pids.retain(|pid| !self.paused_alone.contains(pid));
+        }
+        signal_each(pids.into_iter().rev(), Signal::CONT);
     }
 
     /// Stops all processes, and repeats that for any that were forked in the meantime.

@@ -15,6 +15,7 @@ mod limits;
 mod log_matches;
 mod log_watch;
 mod node_log;
+mod one_process;
 mod power;
 mod process;
 mod recent_output;
@@ -51,6 +52,7 @@ pub use self::first_start::SetupFailure;
 pub(crate) use self::hosts::{Host, Hosts};
 pub(crate) use self::limits::Limited;
 pub(crate) use self::log_watch::{LogWatch, LogWatches};
+pub(crate) use self::one_process::{MissingProcess, NamedProcess};
 pub(crate) use self::power::PowerLost;
 use self::process::Process;
 pub use self::process::StartError;
@@ -84,6 +86,15 @@ enum State {
 impl State {
     /// Returns the process of a node that is not down.
     fn process(&self) -> Option<&Process> {
+        match self {
+            Self::Running(process) | Self::Paused(process) | Self::Starved(process, _) => {
+                Some(process)
+            }
+            Self::Existing | Self::Down => None,
+        }
+    }
+
+    fn process_mut(&mut self) -> Option<&mut Process> {
         match self {
             Self::Running(process) | Self::Paused(process) | Self::Starved(process, _) => {
                 Some(process)

@@ -113,7 +113,8 @@ pub(super) fn follow_output(
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
     let Listeners { system, watches, recorder, node, incarnation } = listeners;
     outputs.system.get_or_init(|| system.clone());
-    let file = LogWriter::create(log, epoch, LOG_BYTES_MAX)
+    // A sidecar that is restarted alone continues its log.
+    let file = LogWriter::append(log, epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
     let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));
 

@@ -125,8 +125,16 @@ pub(crate) struct Process {
     /// Whether the cluster is still being formed, so that the node has to get ready.
     pub(super) is_first_start: bool,
     status: watch::Receiver<Option<ProcessEnd>>,
-    /// The status of each sidecar, by name.
-    sidecars: Vec<(String, watch::Receiver<Option<ProcessEnd>>)>,
+    sidecars: Vec<Sidecar>,
+}
+
+/// The latest start of a program beside the main one.
+#[derive(Debug)]
+struct Sidecar {
+    name: String,
+    program: Program,
+    pid: u32,
+    status: watch::Receiver<Option<ProcessEnd>>,
 }
 
 impl Process {
@@ -156,14 +164,46 @@ impl Process {
             status,
             sidecars: Vec::new(),
         };
-        for (name, sidecar) in sidecars {
-            let log = sidecar_log(log, &name);
-            let (_, status) = starter
-                .start(&sidecar, Some(&name), &log, &fate)
-                .with_context(|| format!("sidecar {name} of node {}", start.node))?;
-            process.sidecars.push((name, status));
+        for (name, program) in sidecars {
+            process.start_sidecar(starter, name, program)?;
         }
         Ok(process)
+    }
+
+    /// Starts a sidecar that has ended once more. Returns its new pid.
+    pub(super) fn restart_sidecar(
+        &mut self,
+        starter: &Starter<'_>,
+        pid: u32,
+    ) -> anyhow::Result<u32> {
+        let place = self.sidecars.iter().position(|sidecar| sidecar.pid == pid);
+        let Sidecar { name, program, .. } = self.sidecars.remove(place.context("no sidecar")?);
+        self.start_sidecar(starter, name, program)
+    }
+
+    fn start_sidecar(
+        &mut self,
+        starter: &Starter<'_>,
+        name: String,
+        program: Program,
+    ) -> anyhow::Result<u32> {
+        let (pid, status) = starter
+            .start(&program, Some(&name), &sidecar_log(&self.log, &name), &self.fate)
+            .with_context(|| format!("sidecar {name} of node {}", self.node))?;
+        self.sidecars.push(Sidecar { name, program, pid, status });
+        Ok(pid)
+    }
+
+    /// Returns the name and the pid of each sidecar that runs.
+    pub(super) fn sidecars(&self) -> impl Iterator<Item = (&str, u32)> {
+        let running = self.sidecars.iter().filter(|sidecar| sidecar.status.borrow().is_none());
+        running.map(|sidecar| (sidecar.name.as_str(), sidecar.pid))
+    }
+
+    /// Waits until the end of the sidecar with this pid was reported, or else that of the node.
+    pub(super) async fn program_ended(&self, pid: u32) {
+        let sidecar = self.sidecars.iter().find(|sidecar| sidecar.pid == pid);
+        await_end(sidecar.map_or(&self.status, |sidecar| &sidecar.status).clone()).await;
     }
 
     /// Takes charge of a process of a simulation.
@@ -301,7 +341,7 @@ impl Process {
 
     /// Says which sidecar has ended, if one has.
     fn ended_sidecar(&self) -> Option<String> {
-        self.sidecars.iter().find_map(|(name, status)| {
+        self.sidecars.iter().find_map(|Sidecar { name, status, .. }| {
             let status = status.borrow().clone()?;
             Some(format!("its sidecar {name} has ended ({status})"))
         })
@@ -347,7 +387,7 @@ impl Process {
 
     /// Returns the files with the output of its processes.
     pub(super) fn logs(&self) -> BTreeSet<PathBuf> {
-        let of_sidecars = self.sidecars.iter().map(|(name, _)| sidecar_log(&self.log, name));
+        let of_sidecars = self.sidecars.iter().map(|it| sidecar_log(&self.log, &it.name));
         let redirected = self.control.pids().into_iter().flat_map(output_files);
         of_sidecars.chain(redirected).chain([self.log.clone()]).collect()
     }
@@ -386,8 +426,8 @@ impl Process {
     async fn ended(&self) -> ProcessEnd {
         let status = await_end(self.status.clone()).await;
         // The sidecars are gone, too, but the report of a crash may still be on its way.
-        for (_, sidecar) in &self.sidecars {
-            await_end(sidecar.clone()).await;
+        for sidecar in &self.sidecars {
+            await_end(sidecar.status.clone()).await;
         }
         status.unwrap_or_else(|| ProcessEnd::Other("unknown".into()))
     }

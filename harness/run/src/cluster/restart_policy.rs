@@ -23,8 +23,7 @@ impl Cluster {
 
     /// Whether the exit is no violation: the policy allows it, or the node is no member.
     pub(crate) fn is_supervised(&self, exit: &Exit) -> bool {
-        let cause = exit.output.crash.cause.unwrap_or_else(|| EndCause::of_status(&exit.status));
-        (self.restarts_after(exit) || self.is_outside(exit)) && cause == EndCause::Deliberate
+        (self.restarts_after(exit) || self.is_outside(exit)) && exit.cause() == EndCause::Deliberate
     }
 
     /// Many servers exit when they learn that they are removed, or until they are added.

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use anyhow::anyhow;
 use faultline_os::processes::{Boot, Memory};
+use faultline_os::spawner::Spawner;
 use faultline_systems::NodeStart;
 
 use super::clocks::ChangedClocks;
@@ -21,7 +23,6 @@ impl Cluster {
         let memory = memory.as_ref();
         let start = NodeStart { node: name, incarnation, upgraded, bootstrap, memory };
         let log = self.directory.log(name, incarnation);
-        let exits = self.exits.clone();
 
         // Disk faults must not disturb what the harness does to prepare the start.
         let calls = self.intercepted.get(name).cloned();
@@ -32,7 +33,7 @@ impl Cluster {
             Platform::Machine(spawner) => spawner,
             Platform::Simulation(simulation) => {
                 let process = simulation.start(start, calls).await?;
-                return Ok(Process::simulated(process, start, &log, exits));
+                return Ok(Process::simulated(process, start, &log, self.exits.clone()));
             }
         };
 
@@ -51,21 +52,7 @@ impl Cluster {
         launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
         launch.main.calls.clone_from(&calls);
 
-        let namespace = self.links.namespace_of(name);
-        let system = &self.system;
-        let log_watches = &self.log_watches;
-        let recorder = self.recorder.as_ref();
-        let starter = Starter {
-            spawner,
-            system,
-            start,
-            exits,
-            namespace,
-            log_watches,
-            recorder,
-            epoch: self.epoch,
-        };
-        let process = Process::start(&starter, launch, &log)?;
+        let process = Process::start(&self.starter(spawner, start), launch, &log)?;
 
         // Tell the faults and the test commands about the new processes.
         if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
@@ -81,6 +68,35 @@ impl Cluster {
         node.family = process.family().clone();
         node.has_image = process.container().is_some();
         Ok(process)
+    }
+
+    /// Starts a sidecar of a node again, whose process `pid` has ended. Returns its new pid.
+    pub(crate) fn restart_sidecar(&mut self, name: &str, pid: u32) -> anyhow::Result<u32> {
+        let mut state = std::mem::take(&mut self.node_mut(name).state);
+        let Node { incarnation, upgraded, ref memory, .. } = self.nodes[name];
+        let memory = memory.as_ref();
+        let start = NodeStart { node: name, incarnation, upgraded, bootstrap: None, memory };
+        let started = match (&self.platform, state.process_mut()) {
+            (Platform::Machine(spawner), Some(process)) => {
+                process.restart_sidecar(&self.starter(spawner, start), pid)
+            }
+            _ => Err(anyhow!("node {name} has no processes")),
+        };
+        self.node_mut(name).state = state;
+        started
+    }
+
+    fn starter<'a>(&'a self, spawner: &'a Spawner, start: NodeStart<'a>) -> Starter<'a> {
+        Starter {
+            spawner,
+            system: &self.system,
+            start,
+            exits: self.exits.clone(),
+            namespace: self.links.namespace_of(start.node),
+            log_watches: &self.log_watches,
+            recorder: self.recorder.as_ref(),
+            epoch: self.epoch,
+        }
     }
 
     /// Returns the memory for the next start of a node. Creates it anew after a power failure.

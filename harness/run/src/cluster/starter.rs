@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use checker::nemesis::{NodeLine, ProcessEnd};
+use checker::nemesis::{EndCause, NodeLine, ProcessEnd};
 use faultline_base::recorder::Recorder;
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
@@ -43,6 +43,11 @@ pub struct Exit {
 }
 
 impl Exit {
+    /// Returns why the process ended.
+    pub(crate) fn cause(&self) -> EndCause {
+        self.output.crash.cause.unwrap_or_else(|| EndCause::of_status(&self.status))
+    }
+
     /// Adds the status and the log to the evidence about its process.
     pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
         let line = if self.is_supervised { line.supervised(true) } else { line };

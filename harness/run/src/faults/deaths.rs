@@ -87,6 +87,11 @@ impl FaultInjector {
     /// Records the death of a node, unless an active fault explains it: that reports it when it
     /// ends.
     pub(super) fn note_death(&mut self, exit: &Exit) {
+        if self.active.iter_mut().any(|active| active.injected.takes_over(exit)) {
+            self.system.cluster.died(exit);
+            return self.note_conditions();
+        }
+
         let exit = &Exit { is_supervised: self.system.cluster.is_supervised(exit), ..exit.clone() };
         let restarts = self.system.cluster.restarts_after(exit);
 

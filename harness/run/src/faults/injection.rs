@@ -52,6 +52,12 @@ pub(super) trait Injected: Send + Sync {
         false
     }
 
+    /// Whether the fault has caused the exit of this very program, and starts it again when it
+    /// heals. Unlike [`Self::explains`], this leaves the node of a sidecar running.
+    fn takes_over(&mut self, _exit: &Exit) -> bool {
+        false
+    }
+
     /// Whether a node may be about to end because of the fault.
     fn threat(&self) -> Threat {
         Threat::None
@@ -81,7 +87,7 @@ pub(super) trait Injected: Send + Sync {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Threat {
     None,
-    /// It has run out of a resource. Some programs exit then.
+    /// It has run out of a resource, or lost a process. Some programs exit then.
     Shortage,
     /// Its disk has failed. The reference node always exits then.
     BrokenDisk,

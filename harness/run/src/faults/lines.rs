@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::command::{DueFault, Remainder, Unmet};
 use super::hook::{HookError, PossibleFault};
+use crate::cluster::MissingProcess;
 
 /// Why a fault is skipped at the end of a run.
 pub(super) const TOO_LATE: &str = "the run ended before its turn";
@@ -67,6 +68,9 @@ pub(super) fn not_applied(
     let mut end = FaultLine::default().effective(false).healed(true).effect("not applied");
     if let Some(error) = why.downcast_ref::<HookError>() {
         end = end.failed_hook(error.hook.clone());
+    }
+    if let Some(missing) = why.downcast_ref::<MissingProcess>() {
+        end = end.missing_process(&missing.name);
     }
     let end = if is_requested { end.rejected(true) } else { end.rule(planned.rule.rule as u64) };
     record(recorder, planned, Stage::End, end, Some(format!("{why:#}")));

@@ -107,7 +107,9 @@ fn deaths(history: &History) -> Vec<(String, u64)> {
         if ENDING_FAULTS.iter().any(|kind| kind.start() == event.f)
             && event.stage == Some(Stage::Done)
         {
-            let names = FaultLine::of(event).nodes().filter_map(|line| line.node());
+            // A node may go on leading without one of its processes.
+            let whole = FaultLine::of(event).nodes().filter(|line| line.process().is_none());
+            let names = whole.filter_map(|line| line.node());
             deaths.extend(names.map(|name| (name.to_string(), event.time)));
         }
     }
@@ -150,19 +152,20 @@ mod tests {
 
     #[test]
     fn leader_leads_only_until_its_process_ends() {
-        for fault in ["kill", "power-loss"] {
+        let whole = json!({ "node": "n1" });
+        let part = json!({ "node": "n1", "process": "agent" });
+        for (fault, line, to) in
+            [("kill", &whole, 5), ("power-loss", &whole, 5), ("kill", &part, 10)]
+        {
             let events = json!([
                 { "index": 0, "time": 1, "process": "nemesis", "type": "info", "f": "leader",
                   "node": "n1", "value": { "term": 1 } },
                 { "index": 1, "time": 5, "process": "nemesis", "type": "info", "f": fault,
-                  "fault": "f1", "stage": "done", "value": { "nodes": [{ "node": "n1" }] } },
+                  "fault": "f1", "stage": "done", "value": { "nodes": [line] } },
             ]);
             let lanes =
                 reported(&History::pair(serde_json::from_value(events).unwrap()).unwrap(), 10);
-            assert_eq!(
-                lanes[0].segments,
-                [Segment { from: 1, to: 5, role: Role::Leader, term: 1 }]
-            );
+            assert_eq!(lanes[0].segments, [Segment { from: 1, to, role: Role::Leader, term: 1 }]);
         }
     }
 }

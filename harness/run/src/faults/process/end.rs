@@ -7,6 +7,7 @@ use faultline_spec::workload::fault::{EndedBy, Kill, Terminate};
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
+use super::one_process;
 use super::report::{Report, exit_line, is_wanted, past};
 use crate::cluster::Ended;
 use crate::faults::effect::Effect;
@@ -28,6 +29,10 @@ struct StoppedNodes {
 #[async_trait]
 impl Inject for Kill {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        if let Some(process) = &self.process {
+            return one_process::kill(context, &self.node, process).await;
+        }
+
         // `leader` means the node that the observer knew as the leader when the fault was due.
         let (cluster, names, roles) = context.resolve(&self.node)?;
 

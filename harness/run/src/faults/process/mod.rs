@@ -5,6 +5,7 @@ mod damage;
 mod disk;
 mod end;
 mod limit;
+mod one_process;
 mod pause;
 mod power_loss;
 mod replace;

@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use checker::nemesis::NodeLine;
 use faultline_spec::workload::fault::Pause;
 
+use super::one_process;
 use super::report::Report;
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
@@ -17,6 +18,10 @@ struct PausedNodes {
 #[async_trait]
 impl Inject for Pause {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        if let Some(process) = &self.process {
+            return one_process::pause(context, &self.node, process).await;
+        }
+
         let (cluster, names, roles) = context.resolve(&self.node)?;
         cluster.ensure_running(&names)?;
         let mut nodes = Vec::new();

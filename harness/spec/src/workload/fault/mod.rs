@@ -316,6 +316,16 @@ impl Fault {
         if let Self::Hook(hook) = self { &hook.name } else { self.kind() }
     }
 
+    /// Returns the name of the process, if it affects only one of each node.
+    pub fn process(&self) -> Option<&str> {
+        match self {
+            Self::Kill(Kill { process, .. }) | Self::Pause(Pause { process, .. }) => {
+                process.as_deref()
+            }
+            _ => None,
+        }
+    }
+
     /// Whether a step with `heal: TARGET` ends it.
     pub fn is_healed_by(&self, target: &Target) -> bool {
         target.is_all() || self.targets().iter().any(|(_, own)| *own == target)
@@ -378,6 +388,7 @@ mod tests {
             r#"{"upgrade":{"node":"n1","to":"original"}}"#,
             r#"{"kill":{"node":"all"}}"#,
             r#"{"kill":{"node":["n1","n3"]}}"#,
+            r#"{"kill":{"node":"n1","process":"agent"}}"#,
             r#"{"power_loss":{"node":"all"}}"#,
             r#"{"power_loss":{"node":"n1","torn":{"of":"last"}}}"#,
             r#"{"terminate":{"node":"leader"}}"#,

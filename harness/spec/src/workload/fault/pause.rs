@@ -13,6 +13,10 @@ use crate::workload::Target;
 pub struct Pause {
     /// The nodes to pause.
     pub node: Target,
+    /// The one process to pause on each node: a sidecar, or else the oldest process with this name
+    /// in `ps -e`. Default: all processes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<String>,
 }
 
 impl FaultSpec for Pause {

@@ -43,6 +43,9 @@ impl<'a> Platform<'a> {
 /// new one does not compile until it has a row.
 fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) -> Option<String> {
     let message = match (fault, platform) {
+        (_, Reference | Simulation | Maelstrom | Existing(_)) if fault.process().is_some() => {
+            "`process` needs nodes that Faultline starts from a system file"
+        }
         (Fault::Hook(hook), Custom(file) | Existing(file)) => {
             let has_any = hook.is_each() && !file.hooks.is_empty();
             return unknown_hook(file, &hook.name).filter(|_| !has_any);

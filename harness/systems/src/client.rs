@@ -16,6 +16,13 @@ pub trait Client: Send + Sync {
     /// Closes all connections, as the end of the client's program would.
     fn disconnect(&mut self) {}
 
+    /// Gives up connections that work, so that the next operation on `node` needs a new one.
+    /// `limit` is the time that such an operation has.
+    async fn reconnect(&mut self, _node: &str, _limit: Duration) -> Reconnected {
+        self.disconnect();
+        Reconnected::SameProcess
+    }
+
     /// Whether the client itself chooses the node for each request, whichever it is given.
     fn chooses_nodes(&self) -> bool {
         false
@@ -47,4 +54,12 @@ pub trait Client: Send + Sync {
         }
         outcomes
     }
+}
+
+/// What a client is in the history after it has reconnected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reconnected {
+    SameProcess,
+    /// It has lost its session, with guarantees such as monotonic reads.
+    NewProcess,
 }

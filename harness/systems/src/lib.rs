@@ -18,7 +18,7 @@ mod system;
 pub mod system_file;
 pub mod transcript;
 
-pub use self::client::Client;
+pub use self::client::{Client, Reconnected};
 pub use self::launch::{Launch, NodeStart, Program, RestartPolicy, Stop};
 pub use self::membership::{ClosedNodes, Membership};
 pub use self::outcome::{Ending, Outcome};

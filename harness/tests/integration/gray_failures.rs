@@ -3,9 +3,9 @@
 use serde_json::Value;
 use test_support::{Place, check, installed};
 
-/// Registers in a directory, which survive a restart.
+/// Registers in a directory, which survive a restart. It accepts no connection while `deaf` exists.
 const SERVER: &str = r#"
-import os, sys, tempfile
+import os, sys, tempfile, time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 class Handler(BaseHTTPRequestHandler):
@@ -28,7 +28,13 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text.encode())
 
-ThreadingHTTPServer((sys.argv[1], 8000), Handler).serve_forever()
+class Server(ThreadingHTTPServer):
+    def get_request(self):
+        while os.path.exists(sys.argv[2] + "/deaf"):
+            time.sleep(0.1)
+        return super().get_request()
+
+Server((sys.argv[1], 8000), Handler).serve_forever()
 "#;
 
 /// A shell wraps the server. One sidecar supervises `tail`, and another leaves `cat` to itself.
@@ -40,6 +46,9 @@ node:
     agent: { program: sh, arguments: [-c, "echo started; sleep 1000; exit 1"] }
     supervisor: { program: sh, arguments: [-c, "while :; do tail -f /dev/null; done"] }
     careless: { program: sh, arguments: [-c, "sleep 1000 | cat & exec sleep 1000"] }
+hooks:
+  deafen: { exec: [touch, "{{ node.data }}/deaf"] }
+  hear: { exec: [rm, "{{ node.data }}/deaf"] }
 ready: { tcp: { port: 8000 } }
 leader: none
 clients:
@@ -137,4 +146,26 @@ fn process_is_refused_for_nodes_without_a_system_file() {
     let workload = workload("2s", &["{ at: 1s, for: 1s, kill: { node: n1, process: agent } }"]);
     place.file("w.yaml", &workload.replace("file: system.yaml", "kind: raft"));
     check(&place, &["validate", "w.yaml"], 2, &["w.yaml:5:", "`process` needs nodes"]);
+}
+
+#[test]
+fn server_that_accepts_no_connection_fails_clients_that_reconnect() {
+    let Some(place) = store() else { return };
+    let faults = ["{ at: 1s, for: 100ms, hook: deafen }", "{ at: 5s, for: 100ms, hook: hear }"];
+    let workload = workload("6s", &faults) + "expect: { progress: 2s }\n";
+    let workload = workload.replace("timeout:", "reconnect_every: 300ms, timeout:");
+    place.run(&workload, 1, &["FAIL  progress"]);
+}
+
+#[test]
+fn reconnecting_fails_no_operation() {
+    let Some(place) = store() else { return };
+    let workload = workload("1s", &[]).replace("[]", "none");
+    let workload = workload.replace("timeout: 500ms", "reconnect_every: 0s, timeout: 20s");
+    let reference = workload.replace("file: system.yaml", "kind: raft");
+    for (command, workload) in [("run", &workload), ("run", &reference), ("simulate", &reference)] {
+        place.file("w.yaml", workload);
+        check(&place, &[command, "w.yaml", "--seed", "1"], 0, &[]);
+        assert_eq!(place.json("verdict.json")["failures"], Value::Null, "{command} {workload}");
+    }
 }

@@ -11,7 +11,7 @@ use faultline_base::random::{Random, stream};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Action, Operation, SessionAction};
 use faultline_spec::workload::{Routing, Workload};
-use faultline_systems::{Client, ClosedNodes, Ending, Outcome};
+use faultline_systems::{Client, ClosedNodes, Ending, Outcome, Reconnected};
 use tokio::time::Instant;
 
 use super::acknowledged::Acknowledged;
@@ -59,7 +59,7 @@ pub struct ClientProcess {
     /// When the first of the operations ended that were not served since.
     unserved_since: Option<Instant>,
     /// The number of the client, which does not change.
-    index: usize,
+    pub(super) index: usize,
     /// The fraction of reads that go to what another client has just changed.
     read_after_write: f64,
     recent_writes: Arc<RecentWrites>,
@@ -175,6 +175,14 @@ impl ClientProcess {
 
     pub(super) async fn connect_to_target(&mut self) {
         self.client.connect(&self.nodes[self.target]).await;
+    }
+
+    /// Makes the next operation use a new connection.
+    pub(super) async fn reconnect(&mut self) {
+        match self.client.reconnect(&self.nodes[self.target], self.timeout).await {
+            Reconnected::SameProcess => {}
+            Reconnected::NewProcess => self.process = self.new_process(),
+        }
     }
 
     /// Sends an operation to the target once, outside the history.

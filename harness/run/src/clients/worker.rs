@@ -2,6 +2,7 @@
 //! reads around a `cas`, the other keys of a poll, the other sends in flight.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use checker::history::EventType;
 use faultline_base::recorder::Recorder;
@@ -48,6 +49,22 @@ pub(super) struct Worker {
     can_write: bool,
     /// Whether it has skipped planned operations to get to its last one.
     has_skipped: bool,
+    reconnects: Option<Reconnects>,
+}
+
+/// When a client reconnects.
+struct Reconnects {
+    every: Duration,
+    /// The time of the next one, since the clients began.
+    due: Duration,
+}
+
+impl Reconnects {
+    /// The clients take turns, so that the server meets no burst of connections.
+    fn of(workload: &Workload, client: usize) -> Option<Self> {
+        let every = workload.clients.reconnect_every?;
+        Some(Self { every, due: every / workload.clients.count * (client as u32 + 1) })
+    }
 }
 
 impl Worker {
@@ -58,6 +75,7 @@ impl Worker {
         workload: &Workload,
     ) -> Self {
         Self {
+            reconnects: Reconnects::of(workload, runner.index),
             runner,
             plan,
             session: None,
@@ -95,9 +113,20 @@ impl Worker {
                     return;
                 }
             }
+            self.maybe_reconnect(start).await;
             pace.begin(start.elapsed());
             let operation = self.wanted_instead_of(&operation).unwrap_or(operation);
             steering.unless_held(operation.f(), self.perform(operation)).await;
+        }
+    }
+
+    /// Reconnects if that is due. No operation is in flight, so none loses its response.
+    async fn maybe_reconnect(&mut self, start: Instant) {
+        if let Some(Reconnects { every, due }) = &mut self.reconnects
+            && start.elapsed() >= *due
+        {
+            *due = start.elapsed().saturating_add(*every);
+            self.runner.reconnect().await;
         }
     }
 

@@ -72,4 +72,8 @@ impl Calls for SimulatedCalls {
         self.open.remove(&number);
         Err((cause, why.into()))
     }
+
+    fn disconnect(&mut self) {
+        self.open.clear();
+    }
 }

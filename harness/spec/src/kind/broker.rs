@@ -17,6 +17,7 @@ impl Kind for Broker {
             keys: &["zero", "delivery"],
             writes_numbers: true,
             quiet_time: Some(checker::history_checks::delivery::REDELIVERS_WITHIN),
+            is_connection_bound: true,
             ..Profile::new(Model::Delivery, &["publish", "receive"], &[Check::Delivery])
         }
     }

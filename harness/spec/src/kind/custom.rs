@@ -17,6 +17,7 @@ impl Kind for Custom {
     fn profile(&self) -> Profile {
         Profile {
             initial: Initial::Elsewhere("use `state` in the object file to set the initial state"),
+            is_connection_bound: true,
             ..Profile::new(Model::Described, &[], &[Check::Linearizable])
         }
     }

@@ -22,6 +22,7 @@ impl Kind for Lease {
     fn profile(&self) -> Profile {
         Profile {
             keys: &["ttl", "drift"],
+            is_connection_bound: true,
             ..Profile::new(Model::Lease, &["acquire", "renew", "release"], &[Check::Lease])
         }
     }

@@ -9,7 +9,10 @@ pub(super) struct Lock;
 
 impl Kind for Lock {
     fn profile(&self) -> Profile {
-        Profile::new(Model::Lock, &[], &[Check::Linearizable])
+        Profile {
+            is_connection_bound: true,
+            ..Profile::new(Model::Lock, &[], &[Check::Linearizable])
+        }
     }
 
     /// Whether the acquire succeeded is not known here. If it did not, the release is refused.

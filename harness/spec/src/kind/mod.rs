@@ -191,6 +191,8 @@ pub struct Profile {
     is_eventual: bool,
     /// Whether consumers poll at their own offsets, and may lag behind.
     pub is_log: bool,
+    /// Whether a client may hold something that ends with its connection, such as a lock.
+    pub is_connection_bound: bool,
     /// For queues, which are drained after the heal: how long they must stay empty by default.
     pub(crate) quiet_time: Option<Duration>,
 }
@@ -217,6 +219,7 @@ impl Profile {
             maelstrom_omits_zero: false,
             is_eventual: false,
             is_log: false,
+            is_connection_bound: false,
             quiet_time: None,
         }
     }

@@ -17,6 +17,7 @@ impl Kind for Queue {
             writes_numbers: true,
             has_optional_value: true,
             quiet_time: Some(Duration::ZERO),
+            is_connection_bound: true,
             ..Profile::new(Model::Queue, &["enqueue", "dequeue"], checks)
         }
     }

@@ -49,6 +49,7 @@ impl Kind for Stream {
             keeps_writes: true,
             maelstrom_omits_zero: true,
             is_log: true,
+            is_connection_bound: true,
             ..Profile::new(Model::Stream, MIX, &[Check::Stream])
         }
     }

@@ -28,6 +28,10 @@ pub struct Clients {
     /// until one serves it. So a `leader` probe that misses the leader causes no outage.
     #[serde(default, with = "units::SomeDurationText")]
     pub reroute_after: Option<Duration>,
+    /// How often each client closes its connections between two operations, so that a server which
+    /// accepts no new ones has an outage. If left out, clients keep connections that work.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub reconnect_every: Option<Duration>,
     /// Whether a follower serves reads itself, at the read index of the leader. If not, it
     /// redirects the client to the leader.
     #[serde(default)]

@@ -16,4 +16,7 @@ pub trait Calls: Send + Sync {
         request: &Request,
         limit: Duration,
     ) -> Result<Response, (Cause, String)>;
+
+    /// Closes all connections.
+    fn disconnect(&mut self);
 }

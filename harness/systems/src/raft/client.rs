@@ -48,6 +48,10 @@ impl RaftClient {
 
 #[async_trait]
 impl Client for RaftClient {
+    fn disconnect(&mut self) {
+        self.connections.disconnect();
+    }
+
     async fn attempt(
         &mut self,
         node: &str,

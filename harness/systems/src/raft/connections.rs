@@ -84,6 +84,10 @@ impl Connections {
         self.calls.call(node, request, limit).await
     }
 
+    pub(super) fn disconnect(&mut self) {
+        self.calls.disconnect();
+    }
+
     /// Asks a node for its status. Returns None if there is no response in time.
     pub(super) async fn status(&mut self, node: &str, limit: Duration) -> Option<Status> {
         match self.call(node, &Request::Status, limit).await {

@@ -44,8 +44,14 @@ impl Calls for DialledConnections {
             Ok(Err(error @ CallError::NoAnswer(_))) => (Cause::Disconnected, error.to_string()),
             Err(_) => (Cause::Timeout, "timed out".into()),
         };
-        self.disconnect(node);
+        if let Some(connection) = self.open.remove(node) {
+            connection.close();
+        }
         Err((cause, error))
+    }
+
+    fn disconnect(&mut self) {
+        std::mem::take(&mut self.open).values().for_each(Connection::close);
     }
 }
 
@@ -73,11 +79,5 @@ impl DialledConnections {
         let connection = dialled?;
         self.open.insert(node.to_string(), connection.clone());
         Ok(connection)
-    }
-
-    fn disconnect(&mut self, node: &str) {
-        if let Some(connection) = self.open.remove(node) {
-            connection.close();
-        }
     }
 }

@@ -24,7 +24,7 @@ use crate::http::RESPONSE_BYTES_MAX;
 use crate::system_file::file::clients::adapter::AdapterSpec;
 use crate::system_file::nodes::program::Running;
 use crate::transcript::{self, Part};
-use crate::{Client, Outcome};
+use crate::{Client, Outcome, Reconnected};
 
 /// The most bytes of a line that an adapter prints to its standard error.
 const LINE_BYTES_MAX: u64 = 1024 * 1024;
@@ -33,6 +33,9 @@ const LINE_BYTES_MAX: u64 = 1024 * 1024;
 const LOG_BYTES_MAX: u64 = 1024 * 1024;
 /// How long an adapter may take to respond to `init`. Virtual machines start slowly.
 const START_LIMIT: Duration = Duration::from_secs(30);
+/// An adapter runs so many times as long as it takes to start, before it is replaced to reconnect.
+/// That leaves the CPU to the nodes.
+const LIFETIME_IN_STARTS: u32 = 30;
 /// How much of the output of an adapter an error quotes.
 const QUOTED_MAX: usize = 200;
 
@@ -48,15 +51,35 @@ pub(super) struct AdapterClient {
     open: BTreeMap<String, Adapter>,
     /// Adapters that have not responded to `init` yet. One that starts slowly outlasts an attempt.
     starting: BTreeMap<String, AbortOnDropHandle<Result<Adapter, String>>>,
+    /// When the latest adapter was ready.
+    last_start: Instant,
+    /// The shortest time that an adapter took to start. Others may have waited for their node.
+    start_time: Duration,
+    /// Whether the latest operation was served.
+    is_served: bool,
 }
 
 impl AdapterClient {
     pub(super) fn new(spec: Arc<AdapterSpec>, number: usize, context: &ClientContext) -> Self {
-        let open = BTreeMap::new();
-        let starting = BTreeMap::new();
-        let name = format!("c{number}");
-        let context = context.clone();
-        Self { spec, name, first_node: None, context, open, starting }
+        Self {
+            spec,
+            name: format!("c{number}"),
+            first_node: None,
+            context: context.clone(),
+            open: BTreeMap::new(),
+            starting: BTreeMap::new(),
+            last_start: Instant::now(),
+            start_time: START_LIMIT,
+            is_served: false,
+        }
+    }
+
+    /// Whether an adapter can be replaced without harm. During an outage its successor might not
+    /// start, and only requests that were sent prove an outage.
+    fn may_replace_adapter(&self) -> bool {
+        self.is_served
+            && !self.context.kind.profile().is_connection_bound
+            && self.last_start.elapsed() >= LIFETIME_IN_STARTS * self.start_time
     }
 
     /// Returns the node whose adapter gets the requests for `node`. With `all_nodes`, the first
@@ -139,7 +162,10 @@ impl AdapterClient {
         });
         let started = starting.await;
         self.starting.remove(node);
-        started.map_err(|error| error.to_string())?
+        let adapter = started.map_err(|error| error.to_string())??;
+        self.last_start = Instant::now();
+        self.start_time = self.start_time.min(adapter.start_time);
+        Ok(adapter)
     }
 }
 
@@ -148,6 +174,17 @@ impl Client for AdapterClient {
     fn disconnect(&mut self) {
         self.open.clear();
         self.starting.clear();
+    }
+
+    /// Replaces the adapter of the node, because only that knows its connections.
+    async fn reconnect(&mut self, node: &str, limit: Duration) -> Reconnected {
+        let node = self.target(node);
+        if !self.may_replace_adapter() || self.open.remove(&node).is_none() {
+            return Reconnected::SameProcess;
+        }
+        // No operation may fail for the time of an ordinary start.
+        let _ = timeout(self.start_time + limit, self.connect(&node)).await;
+        Reconnected::NewProcess
     }
 
     fn chooses_nodes(&self) -> bool {
@@ -184,7 +221,9 @@ impl Client for AdapterClient {
             (None, Err((cause, error))) => Outcome::no_response(operation, *cause, error),
             (response, _) => self.outcome(operation, &response.unwrap_or_default()),
         };
-        operations.iter().zip(responses).map(outcome).collect()
+        let outcomes = Vec::from_iter(operations.iter().zip(responses).map(outcome));
+        self.is_served = outcomes.iter().all(Outcome::is_served);
+        outcomes
     }
 }
 
@@ -202,6 +241,8 @@ struct Adapter {
     input: ChildStdin,
     output: BufReader<ChildStdout>,
     ends: Ends,
+    /// How long it took to respond to `init`.
+    start_time: Duration,
     /// The `msg_id` of the latest request.
     last_id: u64,
     /// The task that copies its standard error into a log.
@@ -217,6 +258,7 @@ impl Adapter {
         context: &ClientContext,
         ends: Ends,
     ) -> Result<Self, String> {
+        let began = Instant::now();
         let scope = &context.scopes[&ends.node];
         let mut adapter = Self::spawn(spec, scope, context, ends)?;
         let nodes: Vec<_> = context.scopes.keys().collect();
@@ -228,7 +270,9 @@ impl Adapter {
         adapter.call(vec![init], &mut responses).await?;
         let [response] = responses.map(Option::unwrap_or_default);
         match &response["type"] {
-            Value::String(kind) if kind == "init_ok" => Ok(adapter),
+            Value::String(kind) if kind == "init_ok" => {
+                Ok(Self { start_time: began.elapsed(), ..adapter })
+            }
             _ => Err(format!(
                 "the adapter responded to `init` with {}",
                 quoted(&response.to_string())
@@ -252,7 +296,16 @@ impl Adapter {
         let logging = follow(errors, log_path, context.epoch, last_words.clone());
         let log = AbortOnDropHandle::new(tokio::spawn(logging));
         let output = BufReader::new(output);
-        Ok(Self { program, input, output, ends, last_id: 0, log, last_words })
+        Ok(Self {
+            program,
+            input,
+            output,
+            ends,
+            start_time: Duration::ZERO,
+            last_id: 0,
+            log,
+            last_words,
+        })
     }
 
     /// Sends message bodies, and fills in those of the responses, which may come in any order.

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use faultline_spec::plan::{Action, Micro, Operation};
 use serde_json::Value;
 
-use crate::{Client, Outcome};
+use crate::{Client, Outcome, Reconnected};
 
 /// A client that adds a text to the names of all objects: `k0` is `k0_1f3a90cc` in the system.
 pub(crate) struct OwnKeys {
@@ -71,6 +71,10 @@ impl Client for OwnKeys {
 
     fn disconnect(&mut self) {
         self.client.disconnect();
+    }
+
+    async fn reconnect(&mut self, node: &str, limit: Duration) -> Reconnected {
+        self.client.reconnect(node, limit).await
     }
 
     fn chooses_nodes(&self) -> bool {

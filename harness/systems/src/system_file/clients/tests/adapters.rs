@@ -9,6 +9,7 @@ use base64::prelude::BASE64_STANDARD;
 use test_support::{installed, own_address};
 
 use super::*;
+use crate::Reconnected;
 
 /// Starts a server, and returns a client of it. `responses` returns what the nodes of the cluster
 /// send when they are asked for a message.
@@ -88,4 +89,43 @@ async fn adapter_names_the_node_that_served() {
         let outcome = Bed::new(&spec.to_string(), 1).perform(Action::Write(1), LONG).await;
         assert_eq!((outcome.event_type, outcome.node.as_deref()), expected, "{outcome:?}");
     }
+}
+
+/// Returns a client whose adapter has served one read, with its pid.
+async fn served_by_adapter(kind: ObjectKind) -> (Bed, Value) {
+    let script = r#"read _; echo '{"body":{"type":"init_ok","in_reply_to":1} }'; id=1
+        while read _; do id=$((id + 1))
+            echo '{"body":{"type":"read_ok","in_reply_to":'$id',"value":'$$'} }'
+        done"#;
+    let spec = json!({ "stdio": { "program": "sh", "arguments": ["-c", script] } });
+    let mut bed = Bed::of_kind(kind, &spec.to_string(), 1);
+    let pid = bed.perform(read(), LONG).await.value;
+    (bed, pid)
+}
+
+/// Lets a day pass, which is worth any start.
+async fn skip_a_day() {
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_hours(24)).await;
+    tokio::time::resume();
+}
+
+#[tokio::test]
+async fn adapter_is_replaced_to_reconnect_once_it_was_worth_its_start() {
+    let (mut bed, first) = served_by_adapter(ObjectKind::Register).await;
+    skip_a_day().await;
+    assert_eq!(bed.client.reconnect("n1", LONG).await, Reconnected::NewProcess);
+    tokio::time::pause();
+    assert_eq!(bed.client.reconnect("n1", LONG).await, Reconnected::SameProcess);
+    tokio::time::resume();
+    let second = bed.perform(read(), LONG).await.value;
+    assert!(second.is_number() && second != first, "{first} {second}");
+}
+
+#[tokio::test]
+async fn adapter_that_may_hold_a_lock_is_never_replaced() {
+    let (mut bed, first) = served_by_adapter(ObjectKind::Lock).await;
+    skip_a_day().await;
+    assert_eq!(bed.client.reconnect("n1", LONG).await, Reconnected::SameProcess);
+    assert_eq!(bed.perform(read(), LONG).await.value, first);
 }

@@ -1,6 +1,7 @@
 //! The directory of a run, with all its recorded files (`docs/formats.md`).
 
 pub mod logs;
+pub mod memory;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -169,3 +169,18 @@ fn reconnecting_fails_no_operation() {
         assert_eq!(place.json("verdict.json")["failures"], Value::Null, "{command} {workload}");
     }
 }
+
+#[test]
+fn reports_have_the_memory_of_all_processes_and_count_shared_pages_once() {
+    let Some(place) = store() else { return };
+    // Four processes share 100 MiB before the server listens.
+    let fork = "ballast = b'x' * (100 << 20)\nfor _ in range(3): os.fork() or time.sleep(1000)\n";
+    place.file("server.py", &SERVER.replace("class Handler", &format!("{fork}class Handler")));
+    let report = place.run(&workload("1s", &[]).replace("[]", "none"), 0, &[]);
+    let row = report.split("\nMemory\n").nth(1).and_then(|table| table.lines().nth(1)).unwrap();
+    let ["n1", peak, "MiB", ..] = Vec::from_iter(row.split_whitespace())[..] else {
+        panic!("{report}");
+    };
+    assert!((100.0..200.0).contains(&peak.parse::<f64>().unwrap()), "{report}");
+    assert!(place.read("runs/latest/report.html").contains(&format!("n1: peak {peak} MiB")));
+}

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use faultline_base::proc;
-use procfs::process::{Limit, LimitValue, Limits, Status};
+use procfs::process::{Limit, LimitValue, Limits, SmapsRollup, Status};
 use rustix::process::{Resource, Rlimit, Signal, kill_process_group};
 
 use super::family::Family;
@@ -78,6 +78,15 @@ pub fn state(pid: u32) -> Option<char> {
 pub fn cpu_time(pid: u32) -> Option<Duration> {
     let stat = proc::stat(pid).ok()?;
     Some(from_ticks(stat.utime + stat.stime))
+}
+
+/// Returns the bytes that a process has in memory. A page that it shares counts only in part (PSS),
+/// unless the kernel does not show that to this user.
+pub fn memory_bytes(pid: u32) -> Option<u64> {
+    let Ok(rollup) = proc::read::<SmapsRollup>(pid, "smaps_rollup") else {
+        return Some(proc::stat(pid).ok()?.rss * procfs::page_size());
+    };
+    rollup.memory_map_rollup.iter().next()?.extension.map.get("Pss").copied()
 }
 
 /// Returns the CPU time of a process together with that of the children that it has reaped.
@@ -156,6 +165,7 @@ mod tests {
         let own = std::process::id();
         assert!(state(own).is_some_and(|state| "RS".contains(state)));
         assert!(cpu_time(own).is_some() && open_files_limit(own).unwrap() > 0);
+        assert!(memory_bytes(own) > Some(0) && memory_bytes(u32::MAX).is_none());
         assert!(runs(own, &std::env::current_exe().unwrap()));
         assert!(!runs(own, Path::new("/bin/sh")));
         assert_eq!((state(u32::MAX), cpu_time(u32::MAX)), (None, None));

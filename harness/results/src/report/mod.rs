@@ -29,6 +29,7 @@ use checker::input::{InputLimits, located};
 use checker::report::CheckReport;
 use checker::run_checks::faults_effective;
 use checker::verdict::{ExitCode, Verdict};
+use faultline_base::bounded_file::MIB;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::{output_file, sanitize};
 
@@ -222,6 +223,11 @@ fn logs_command(directory: Option<&Path>, run_verdict: &Judgement) -> Option<Str
     let has_proof = run_verdict.checks.iter().any(|check| !check.violations.is_empty());
     let around = if has_proof { " --around violation" } else { "" };
     Some(sanitize::line(&format!("faultline logs {}{around}", shlex::try_quote(&run).ok()?)))
+}
+
+/// Formats the memory of a node.
+fn mebibytes(bytes: u64) -> String {
+    format!("{:.1} MiB", bytes as f64 / MIB as f64)
 }
 
 /// Returns the nodes of a run. A bare history does not list them.

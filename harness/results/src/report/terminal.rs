@@ -8,11 +8,12 @@ use checker::report::{OperationReport, Violation};
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
+use faultline_base::run_directory::memory::{self, MemorySample};
 use faultline_base::sanitize;
 
 use super::{
-    NO_FAULTS, blind_checks, cause, finding, had_no_faults, logs_command, nodes_of, reason,
-    remarks, scope, seconds, skipped, span, word,
+    NO_FAULTS, blind_checks, cause, finding, had_no_faults, logs_command, mebibytes, nodes_of,
+    reason, remarks, scope, seconds, skipped, span, word,
 };
 use crate::story::{IncidentRow, Story};
 
@@ -39,6 +40,7 @@ pub fn terminal(
     }
     let _ = writeln!(text, "\nOperations\n{}", operations(run_verdict, screen));
     text += &failures(run_verdict, screen);
+    text += &peak_memory(&directory.map(memory::read).unwrap_or_default(), screen);
     let _ = writeln!(text, "\nChecks\n{}", checks(info.as_ref(), run_verdict, screen));
 
     for check in &run_verdict.checks {
@@ -139,6 +141,19 @@ fn failures(run_verdict: &Judgement, screen: &Screen) -> String {
     let more = run_verdict.failures.len().saturating_sub(REASONS_MAX);
     let more = if more == 0 { String::new() } else { format!("\n … and {more} more reasons") };
     format!("\n{}{more}\n", table.trim_fmt())
+}
+
+/// Lists the most memory that each node had, if that was measured.
+fn peak_memory(samples: &[MemorySample], screen: &Screen) -> String {
+    if samples.is_empty() {
+        return String::new();
+    }
+    let mut table = table(&["node", "peak", "at"], screen);
+    for (node, peak) in memory::peaks(samples) {
+        let time = format!("{} s", seconds(peak.time));
+        table.add_row([sanitize::line(&node), mebibytes(peak.bytes), time]);
+    }
+    format!("\nMemory\n{}\n", table.trim_fmt())
 }
 
 fn checks(info: Option<&RunInfo>, run_verdict: &Judgement, screen: &Screen) -> String {

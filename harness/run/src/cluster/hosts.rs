@@ -30,6 +30,11 @@ impl Hosts {
         Some(self.lock().get(node)?.family.clone())
     }
 
+    /// Returns the processes of each node that has been started on this machine.
+    pub(crate) fn families(&self) -> BTreeMap<String, Family> {
+        self.lock().iter().map(|(node, host)| (node.clone(), host.family.clone())).collect()
+    }
+
     /// Whether all processes of a node have ended. One that shuts down may still serve.
     pub(crate) fn is_down(&self, node: &str) -> bool {
         self.family(node).is_some_and(|it| it.ending().is_some() && it.pids().is_empty())

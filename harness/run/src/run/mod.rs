@@ -29,6 +29,7 @@ mod inputs;
 mod limits;
 mod logs;
 mod members;
+mod memory;
 mod monitors;
 mod options;
 #[cfg(test)]

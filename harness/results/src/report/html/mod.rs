@@ -12,6 +12,7 @@ mod comparison;
 mod copies;
 mod kinds;
 mod logs;
+mod memory;
 mod messages;
 mod nights;
 mod payload;
@@ -112,6 +113,7 @@ pub(super) fn page(
     page += "<h2>What happened</h2>\n";
     page += include_str!("script/timeline.html");
     page += &format!("<section id=\"static\">{}</section>\n", charts::all(&run_data, run_verdict));
+    page += &memory::section(&run_data, run_verdict);
     page += &tables::operations(&run_data, run_verdict);
     page += &tables::failures(&run_data);
     page += &commands::executions(&run_data.history);

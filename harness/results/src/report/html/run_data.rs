@@ -7,6 +7,7 @@ use anyhow::Context;
 use checker::history::{History, NEVER, Outcome, ReadOptions};
 use checker::run_checks::durable_copies::CopiesOverTime;
 use checker::trace::{self, Trace};
+use faultline_base::run_directory::memory::{self, MemorySample};
 
 use super::messages::Message;
 use super::roles::{self, Lane};
@@ -19,6 +20,7 @@ pub(super) struct RunData {
     pub(super) operations: Vec<Point>,
     pub(super) traces: Vec<Trace>,
     pub(super) messages: Vec<Message>,
+    pub(super) memory: Vec<MemorySample>,
     /// Names of phases and when they began, in nanoseconds.
     pub(super) phases: Vec<(String, u64)>,
     /// On how many disks each write was when it was acknowledged.
@@ -62,7 +64,7 @@ impl RunData {
             Vec::new()
         };
         let messages = super::messages::read(&path.join("messages.jsonl"));
-        Ok(Self { messages, ..Self::of(history, traces) })
+        Ok(Self { messages, memory: memory::read(path), ..Self::of(history, traces) })
     }
 
     fn of(history: History, traces: Vec<Trace>) -> Self {
@@ -86,7 +88,7 @@ impl RunData {
             traces => roles::traced(traces, &history, end),
         };
         let copies = CopiesOverTime::of(&history);
-        Self { history, operations, traces, messages: Vec::new(), phases, copies, lanes, end }
+        Self { history, operations, traces, phases, copies, lanes, end, ..Self::default() }
     }
 
     /// Returns the longest period around a time in which a kind of operation was tried, and never

@@ -57,6 +57,11 @@ impl CrashPoint {
         self.on == other.on && self.files == other.files
     }
 
+    /// Whether its phase is the execution of a hook.
+    pub(crate) fn is_of_hook(&self) -> bool {
+        self.phase.starts_with("hook")
+    }
+
     /// Returns the event of its first operation on the victim.
     pub(crate) fn event(&self) -> Value {
         json!({ "node": VICTIM, "on": self.on, "files": self.files })
@@ -228,7 +233,7 @@ fn crashes<'a>(writer: &Writer<'_>, point: &'a CrashPoint) -> Vec<Crash<'a>> {
         settings.push((Some((2 * point.count / 3).max(2)), None));
     }
     // In the other phases, a node is missing already.
-    let has_all_nodes = point.phase == LOAD || point.phase.starts_with("hook");
+    let has_all_nodes = point.phase == LOAD || point.is_of_hook();
     if writer.voters() > 2 && has_all_nodes {
         settings.extend([(None, Some("partition")), (None, Some("kill"))]);
     }

@@ -252,11 +252,24 @@ fn crash_point_ends_without_a_second_kill_if_digests_can_be_compared() {
 fn node_is_away_before_its_operation_is_held_across_a_catch_up() {
     let mut holds = catalog(&subject("etcd"));
     holds.retain(|it| it.family == Family::Hold && it.name.ends_with("across a catch-up"));
-    assert_eq!(holds.len(), 4);
+    assert_eq!(holds.len(), 3);
     for hold in holds {
         let rule = hold.rules()[0].to_string();
-        assert!(rule.find("partition").unwrap() < rule.find("stall").unwrap(), "{}", hold.name);
+        let away = rule.find(r#""writes":100"#).unwrap();
+        assert!(away < rule.find("stall").unwrap(), "{}", hold.name);
     }
+}
+
+#[test]
+fn node_is_cut_off_only_while_it_awaits_an_operation_of_the_hook_itself() {
+    let mut points = points();
+    let own = CrashPoint { files: "db.tmp".into(), ..points[3].clone() };
+    points.push(own);
+    let mut holds = scenarios(&subject("etcd"), &timing(), Some(&points), &Requests::new());
+    holds.retain(|it| it.family == Family::Hold);
+    holds.retain(|it| it.steps.iter().any(|step| step["inject"][0]["partition"].is_object()));
+    let names = Vec::from_iter(holds.iter().map(|it| &it.name));
+    assert_eq!(names, ["hold the first fsync of db.tmp during hook defragment, across a catch-up"]);
 }
 
 #[test]

@@ -9,9 +9,7 @@ use serde_json::{Value, json};
 use crate::search::scenarios::crash_points::{
     CATCH_UP, CrashPoint, ELECTION, LOAD, RECOVERY, Target, await_point, inject_at, targets,
 };
-use crate::search::scenarios::scenario::{
-    Family, INSTANT, Scenario, VICTIM, Writer, fault, heal, inject, name, timed,
-};
+use crate::search::scenarios::scenario::{Family, Scenario, VICTIM, Writer, heal, inject, name};
 
 /// Returns two scenarios for each point. The other nodes must be a majority without the victim.
 pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario> {
@@ -21,7 +19,9 @@ pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario>
     let mut all = Vec::new();
     // In that phase a node is missing already.
     for target in targets(writer, points).iter().filter(|it| it.point.phase != ELECTION) {
-        all.push(scenario(writer, target, "a catch-up", across_catch_up(writer, target)));
+        if !needs_load_during_hook(target.point, points) {
+            all.push(scenario(writer, target, "a catch-up", across_catch_up(writer, target)));
+        }
         if writer.subject.has_leader() {
             let steps = across_election(writer, target);
             all.push(
@@ -30,6 +30,22 @@ pub(super) fn holds(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario>
         }
     }
     all
+}
+
+/// Whether the clients may have caused an operation of a hook's phase. It would not come while the
+/// victim is cut off, and its point under load has that scenario.
+fn needs_load_during_hook(point: &CrashPoint, points: &[CrashPoint]) -> bool {
+    point.is_of_hook() && points.iter().any(|other| other.phase == LOAD && other.is_like(point))
+}
+
+/// Returns the steps that enter the phase of a point. A recovery may have been observed with a
+/// snapshot, so the victim stays down until it needs one again.
+fn entry(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
+    if target.point.phase == RECOVERY {
+        [writer.stay_away("kill"), heal(VICTIM)].concat()
+    } else {
+        target.entry.clone()
+    }
 }
 
 fn scenario(
@@ -59,10 +75,11 @@ fn across_catch_up(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
             let hold = inject_at(writer, &target.point.event(), &target.point.stall());
             [away.clone(), hold, away, writer.wait(1.5), heal(VICTIM)].concat()
         }
-        phase => {
-            let restart = timed(INSTANT, fault("kill", VICTIM));
-            let entry = if phase == RECOVERY { restart } else { target.entry.clone() };
+        // Many operations of a recovery come only once the victim reaches its peers.
+        RECOVERY => [entry(writer, target), hold].concat(),
+        _ => {
             hold[0]["next"] = "0s".into();
+            let entry = entry(writer, target);
             [writer.stay_away("partition"), entry, hold, heal(VICTIM), writer.wait(1.5)].concat()
         }
     };
@@ -73,6 +90,6 @@ fn across_catch_up(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
 fn across_election(writer: &Writer<'_>, target: &Target<'_>) -> Vec<Value> {
     let hold = inject_at(writer, &target.point.event(), &target.point.stall());
     let kill = [name("other", "leader"), inject("kill", "$other")].concat();
-    let overlap = [target.entry.clone(), hold, kill, writer.wait(1.5), heal("all")].concat();
+    let overlap = [entry(writer, target), hold, kill, writer.wait(1.5), heal("all")].concat();
     [overlap, writer.run_on(), writer.restart(), writer.verify_again()].concat()
 }

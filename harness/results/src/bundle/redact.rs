@@ -10,6 +10,7 @@ use regex::{Captures, Regex, escape};
 use serde::Serialize;
 
 use super::machine::Machine;
+use super::written::is_public;
 
 /// Shorter names of hosts and users are too likely to be a word by chance.
 const NAME_LENGTH_MIN: usize = 3;
@@ -148,7 +149,8 @@ impl Redactor {
 
     /// Returns the numbers of the lines that look as if they had a secret.
     pub(super) fn suspicious_lines(&self, text: &str) -> Vec<usize> {
-        let mut starts = literals(text).into_iter().map(|it| it.start).peekable();
+        let private = literals(text).into_iter().filter(|it| !is_public(&text[it.clone()]));
+        let mut starts = private.map(|it| it.start).peekable();
         let mut end = 0;
         let mut numbers = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
@@ -373,6 +375,13 @@ mod tests {
         let text = "run: s3cr3t-value.py\nport: 1\nurl: amqp://app:pw@n1/\n";
         assert_eq!(redactor().clean_configuration(text), text);
         assert_eq!(redactor().suspicious_lines(text), [1, 3]);
+    }
+
+    #[test]
+    fn password_of_a_built_in_system_is_no_secret() {
+        for system in faultline_spec::shipped::BUILT_IN {
+            assert_eq!(redactor().suspicious_lines(system.text), [0; 0], "{}", system.text);
+        }
     }
 
     #[test]

@@ -69,7 +69,7 @@ fn is_expression(value: &str) -> bool {
 }
 
 /// Whether everybody has a value, because it is written in a built-in system.
-fn is_public(value: &str) -> bool {
+pub(super) fn is_public(value: &str) -> bool {
     let mut texts = BUILT_IN.iter().map(|system| system.text).filter(|text| text.contains(value));
     texts.any(|text| literals(text).into_iter().any(|range| text[range] == *value))
 }

@@ -77,6 +77,22 @@ fn violation_says_if_it_rests_on_an_injected_status_alone() {
 }
 
 #[test]
+fn observed_requests_are_those_of_operations_and_not_of_probes() {
+    let Some(place) = table() else { return };
+    let probe = "leader: { http: { url: 'http://{{ node.address }}:8000/probe' }, leads: 'true' }";
+    place.file("system.yaml", &SYSTEM.replace("leader: none", probe));
+    let workload = "system: { file: system.yaml, nodes: 1, observe_requests: true }
+clients: { count: 2, rate: 50/s, timeout: 20s }
+workload: { kind: set-full, keys: 1 }
+duration: 1s
+faults: none";
+    place.run(workload, 0, &[]);
+    let history = place.history();
+    let census = history.lines().find(|line| line.contains(r#""f":"requests""#)).unwrap();
+    assert!(census.contains("PUT /") && !census.contains("/probe"), "{census}");
+}
+
+#[test]
 fn search_finds_the_request_whose_lost_response_breaks_a_single_node() {
     let Some(place) = table() else { return };
     let _permit = Permit::acquire(CLUSTER);

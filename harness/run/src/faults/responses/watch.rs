@@ -126,6 +126,7 @@ impl Selector for RequestWatch {
         let mut state = self.state();
         let request = state.name(connection, turn, self.recorder.now());
         let mut calls = self.recorder.calls.open();
+        state.maybe_count(connection, &request, &calls);
 
         let Some((fault, replacement)) = state.offer(connection, &request, turn) else {
             // What an operation sends after a loss shows how its client deals with that.
@@ -153,7 +154,7 @@ impl Selector for RequestWatch {
 }
 
 impl State {
-    /// Names a request, and counts it.
+    /// Names a request.
     fn name(&mut self, connection: Connection<'_>, turn: Turn<'_>, now: Duration) -> Request {
         let (server, _) = connection.link;
         let own = self.connections.entry(connection.ends).or_default();
@@ -167,12 +168,20 @@ impl State {
             stale.add(Response { connection, opened: own.opened, request: &request, error });
         }
         self.seen.entry(server.clone()).or_default().add(&request);
-        if let Some(census) = &mut self.census
-            && server != CLIENTS
-        {
-            census.count(connection.link, &request);
-        }
         request
+    }
+
+    /// Counts a request to a node for the census, if it comes from a node or an operation. Probes
+    /// come from the clients' address too, and no check sees what becomes of their responses.
+    fn maybe_count(&mut self, connection: Connection<'_>, request: &Request, calls: &[Arc<Call>]) {
+        let (server, client) = connection.link;
+        if self.census.is_none() || server == CLIENTS {
+            return;
+        }
+        let is_probe = client == CLIENTS && self.owner(connection, calls).is_none();
+        if !is_probe && let Some(census) = &mut self.census {
+            census.count(connection.link, request);
+        }
     }
 
     /// Shows a request to each fault, until one hits it. Returns the id of that fault.

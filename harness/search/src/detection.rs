@@ -59,7 +59,7 @@ impl Conditions {
 pub enum Kind {
     /// The workload that was made for a bug
     Recipe,
-    /// Swarm workloads, which target no particular bug
+    /// Workloads that target no particular bug, such as swarms or a gate
     Generic,
     /// The same in a simulation, which can try many more seeds
     Simulated,

@@ -38,7 +38,7 @@ pub(super) struct AuditArguments {
     /// Run only this kind of workload
     #[arg(long, value_enum)]
     kind: Option<Kind>,
-    /// Swarm (random) workloads to use instead of those in the list; repeatable
+    /// Generic workloads to use instead of those in the list; repeatable
     #[arg(long, value_name = "FILE")]
     generic: Vec<PathBuf>,
     /// Range of seeds for each workload, inclusive
@@ -107,7 +107,7 @@ impl AuditArguments {
         super::trust::ask_before_faults(workloads.iter().map(|(_, workload)| workload), false)
     }
 
-    /// Returns the files of the swarm workloads: those of `--generic`, or else those of the list.
+    /// Returns the files of the generic workloads: those of `--generic`, or else those of the list.
     fn generic(&self, list: &AuditList) -> Result<Vec<PathBuf>, ExitCode> {
         let files = if self.generic.is_empty() { &list.generic } else { &self.generic };
         let workloads = super::run::load(files, &[], None)?;

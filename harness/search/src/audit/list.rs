@@ -22,7 +22,7 @@ pub struct AuditList {
     /// The correct binary. Defaults to the reference node.
     #[serde(default)]
     pub program: Option<PathBuf>,
-    /// Swarm (random) workloads that target no particular bug: files, directories or patterns.
+    /// Workloads that target no particular bug: files, directories or patterns.
     #[serde(default)]
     pub generic: Vec<PathBuf>,
     /// The checks expected to detect every bug in the list. Violations of other checks do not

@@ -9,7 +9,7 @@ use crate::detection::{Detection, Effort, Kind, Tally, upper_bound};
 /// Returns the table of all bugs. *First* is the effort until the first run that found the bug.
 pub fn markdown(detection: &Detection) -> String {
     let mut text = String::from(
-        "| bug | by recipe | first | by swarm workloads | first | simulated | first |\n\
+        "| bug | by recipe | first | by generic workloads | first | simulated | first |\n\
          |---|---|---|---|---|---|---|\n",
     );
     for (bug, sets) in &detection.bugs {
@@ -26,8 +26,8 @@ pub fn summary(detection: &Detection) -> String {
     for kind in Kind::ALL {
         let name = match kind {
             Kind::Recipe => "recipes",
-            Kind::Generic => "swarm workloads",
-            Kind::Simulated => "swarm workloads, simulated",
+            Kind::Generic => "generic workloads",
+            Kind::Simulated => "generic workloads, simulated",
         };
         let tallies = detection.bugs.values().map(|sets| sets.of(kind));
         let tallies = tallies.filter(|tally| tally.runs > 0);
@@ -140,7 +140,7 @@ mod tests {
             ..Detection::default()
         };
         insta::assert_snapshot!(markdown(&detection) + "\n" + &summary(&detection), @"
-        | bug | by recipe | first | by swarm workloads | first | simulated | first |
+        | bug | by recipe | first | by generic workloads | first | simulated | first |
         |---|---|---|---|---|---|---|
         | `easy` | 5 of 5 (1 as a black box) | run 1, 10 s | 3 of 20 (1 as a black box) | run 4, 40 s | 4 of 40 (1 as a black box) | run 9, 90 s |
         | `hard` | 2 of 5 (0 as a black box) | run 3, 30 s | 0 of 20 (0 as a black box) | – | 4 of 40 (1 as a black box) | run 9, 90 s |
@@ -149,12 +149,12 @@ mod tests {
         * recipes, by black-box checks: 2 of 3 bugs found
         * recipes: 3 of 3 bugs found in 15 runs; until the first finding: median 2 runs and 20 s, 95th percentile 3 runs and 30 s
         * recipes, correct binary: false positives in 0 of 15 runs (at most 18.2 %, with 95 % confidence); 0 more unknown
-        * swarm workloads, by black-box checks: 1 of 2 bugs found
-        * swarm workloads: 1 of 2 bugs found in 40 runs; until the first finding: median 4 runs and 40 s, 95th percentile not reached
-        * swarm workloads, correct binary: false positives in 1 of 20 runs (at most 21.7 %, with 95 % confidence); 0 more unknown
-        * swarm workloads, simulated, by black-box checks: 3 of 3 bugs found
-        * swarm workloads, simulated: 3 of 3 bugs found in 120 runs; until the first finding: median 9 runs and 90 s, 95th percentile 9 runs and 90 s
-        * swarm workloads, simulated, correct binary: false positives in 4 of 40 runs (at most 21.5 %, with 95 % confidence); 0 more unknown
+        * generic workloads, by black-box checks: 1 of 2 bugs found
+        * generic workloads: 1 of 2 bugs found in 40 runs; until the first finding: median 4 runs and 40 s, 95th percentile not reached
+        * generic workloads, correct binary: false positives in 1 of 20 runs (at most 21.7 %, with 95 % confidence); 0 more unknown
+        * generic workloads, simulated, by black-box checks: 3 of 3 bugs found
+        * generic workloads, simulated: 3 of 3 bugs found in 120 runs; until the first finding: median 9 runs and 90 s, 95th percentile 9 runs and 90 s
+        * generic workloads, simulated, correct binary: false positives in 4 of 40 runs (at most 21.5 %, with 95 % confidence); 0 more unknown
         * harness mutants: 1 of 1 detected
         ");
     }

@@ -65,6 +65,24 @@ fn run_of_a_search_begins_no_rule_long_after_its_violation_and_still_reads_at_th
 }
 
 #[test]
+fn run_of_a_search_with_a_violation_does_not_wait_out_the_limit_for_recovery() {
+    let Some(place) = store() else { return };
+    // Its fourth start hangs, after the third has lost the counter.
+    let hang = "print(file=open('starts', 'a'), flush=True)\n\
+                os.path.getsize('starts') > 3 and threading.Event().wait()\nprint(\"recovering\"";
+    place.file("store.py", &place.read("store.py").replace("print(\"recovering\"", hang));
+    place.file("system.yaml", &STORE.replace("8000 } }", "8000 }, within: 1h }"));
+    let steps =
+        [AT_WRITE, "{ heal: $v }", "{ on: { served: { writes: 20 } } }", "{ kill: $v, for: 1ms }"];
+    let limits = "expect: { recovers_within: 1h }\n";
+    place.file("workload.yaml", &(after_restart("in-place", &steps) + limits));
+    check(&place, &["run", "workload.yaml", "--end-after-violation"], 1, &["FAIL  linearizable"]);
+    let verdict = place.json("verdict.json");
+    let checks = verdict["checks"].as_array().unwrap();
+    assert_eq!(checks.iter().filter(|check| check["verdict"] == "invalid").count(), 1, "{verdict}");
+}
+
+#[test]
 fn step_does_not_wait_for_a_node_that_has_failed_to_start() {
     let Some(place) = store() else { return };
     let refusal = "import os, sys\nif os.listdir(sys.argv[2]): sys.exit(2)\n";

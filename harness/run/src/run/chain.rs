@@ -5,7 +5,7 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::limits::{RECOVERY_LIMIT, recovery_wait};
+use super::limits::{FINAL_READS_LIMIT, RECOVERY_LIMIT, recovery_wait};
 use super::readiness::leaders;
 use super::test_bed::TestBed;
 use crate::faults::{FullRecovery, Proof, RecoveryWait};
@@ -59,6 +59,20 @@ impl TestBed {
             tokio::time::sleep(RECOVERY_LIMIT).await;
             faults_end.cancel();
         })))
+    }
+
+    /// Stops a healed run that has a certain violation, once a healthy cluster would have recovered
+    /// and been read. The run fails anyway, and no check blames a wait that was cut short.
+    pub(super) fn stop_after_violation(&mut self, stop: &CancellationToken) {
+        let has_violation = self.has_violation.clone();
+        let recorder = self.recorder.clone();
+        let stop = stop.clone();
+        self.violation_watch = Some(AbortOnDropHandle::new(tokio::spawn(async move {
+            has_violation.cancelled().await;
+            tokio::time::sleep(RECOVERY_LIMIT + FINAL_READS_LIMIT).await;
+            recorder.record_problem("the run has a violation, so it did not use up its limits");
+            stop.cancel();
+        })));
     }
 }
 

@@ -162,6 +162,7 @@ impl Run<'_> {
         {
             bed.send_final_requests(self.workload, &history.stop).await;
         }
+        bed.violation_watch = None;
         bed.explain_missing_address();
         if outcome.is_ok() {
             outcome = bed.system.check_port_conflicts().map_err(anyhow::Error::msg);
@@ -210,6 +211,9 @@ impl Run<'_> {
         let injected = Vec::from_iter(schedule.faults().filter(|it| bed.injector.has_injected(it)));
         record_omissions(self, &injected, &bed.recorder);
         let _majority_watch = bed.stop_without_majority(workload, stop);
+        if options.ends_after_violation {
+            bed.stop_after_violation(stop);
+        }
         let healed_at = bed.recorder.now();
         bed.heal(workload, driving, options, stop).await?;
         bed.requests.finish_census();

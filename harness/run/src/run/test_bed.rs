@@ -73,6 +73,8 @@ pub(super) struct TestBed {
     pub(super) has_unready_node: AtomicBool,
     /// Is cancelled when a violation is certain, if the run then ends early.
     pub(super) has_violation: CancellationToken,
+    /// Limits the waits after the heal, once there is such a violation.
+    pub(super) violation_watch: Option<AbortOnDropHandle<()>>,
     /// Since when a node has lacked an update after the heal, if it has never caught up.
     pub(super) behind_since: Option<Duration>,
     /// Takes requests, if the run has commands or may be held.
@@ -172,6 +174,7 @@ impl TestBed {
             knows_timeouts: knows_election_timeout(workload, options),
             has_unready_node: false.into(),
             has_violation: CancellationToken::new(),
+            violation_watch: None,
             behind_since: None,
             server: None,
         };

@@ -91,41 +91,32 @@ async fn adapter_names_the_node_that_served() {
     }
 }
 
-/// Returns a client whose adapter has served one read, with its pid.
-async fn served_by_adapter(kind: ObjectKind) -> (Bed, Value) {
-    let script = r#"read _; echo '{"body":{"type":"init_ok","in_reply_to":1} }'; id=1
+/// Returns a client whose adapter takes so many seconds to start, and has served a read of its pid.
+async fn served_by_adapter(kind: ObjectKind, seconds: &str) -> (Bed, u64) {
+    let script = r#"sleep $0; read _; echo '{"body":{"type":"init_ok","in_reply_to":1} }'; id=1
         while read _; do id=$((id + 1))
             echo '{"body":{"type":"read_ok","in_reply_to":'$id',"value":'$$'} }'
         done"#;
-    let spec = json!({ "stdio": { "program": "sh", "arguments": ["-c", script] } });
+    let spec = json!({ "stdio": { "program": "sh", "arguments": ["-c", script, seconds] } });
     let mut bed = Bed::of_kind(kind, &spec.to_string(), 1);
-    let pid = bed.perform(read(), LONG).await.value;
+    let pid = bed.perform(read(), LONG).await.value.as_u64().unwrap();
     (bed, pid)
 }
 
-/// Lets a day pass, which is worth any start.
-async fn skip_a_day() {
-    tokio::time::pause();
-    tokio::time::advance(Duration::from_hours(24)).await;
-    tokio::time::resume();
+#[tokio::test(flavor = "multi_thread")]
+async fn adapter_is_replaced_to_reconnect_unless_it_may_hold_a_lock() {
+    let (mut lock, _) = served_by_adapter(ObjectKind::Lock, "0").await;
+    let (mut register, first) = served_by_adapter(ObjectKind::Register, "0.05").await;
+    while register.client.reconnect("n1", LONG).await == Reconnected::SameProcess {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    assert_ne!(register.perform(read(), LONG).await.value.as_u64().unwrap(), first);
+    assert_eq!(lock.client.reconnect("n1", LONG).await, Reconnected::SameProcess);
 }
 
-#[tokio::test]
-async fn adapter_is_replaced_to_reconnect_once_it_was_worth_its_start() {
-    let (mut bed, first) = served_by_adapter(ObjectKind::Register).await;
-    skip_a_day().await;
-    assert_eq!(bed.client.reconnect("n1", LONG).await, Reconnected::NewProcess);
-    tokio::time::pause();
-    assert_eq!(bed.client.reconnect("n1", LONG).await, Reconnected::SameProcess);
-    tokio::time::resume();
-    let second = bed.perform(read(), LONG).await.value;
-    assert!(second.is_number() && second != first, "{first} {second}");
-}
-
-#[tokio::test]
-async fn adapter_that_may_hold_a_lock_is_never_replaced() {
-    let (mut bed, first) = served_by_adapter(ObjectKind::Lock).await;
-    skip_a_day().await;
+#[tokio::test(flavor = "multi_thread")]
+async fn adapter_that_starts_slowly_is_not_replaced_at_once() {
+    let (mut bed, first) = served_by_adapter(ObjectKind::Register, "2").await;
     assert_eq!(bed.client.reconnect("n1", LONG).await, Reconnected::SameProcess);
     assert_eq!(bed.perform(read(), LONG).await.value, first);
 }

@@ -76,10 +76,8 @@ fn run_of_a_search_with_a_violation_does_not_wait_out_the_limit_for_recovery() {
         [AT_WRITE, "{ heal: $v }", "{ on: { served: { writes: 20 } } }", "{ kill: $v, for: 1ms }"];
     let limits = "expect: { recovers_within: 1h }\n";
     place.file("workload.yaml", &(after_restart("in-place", &steps) + limits));
-    check(&place, &["run", "workload.yaml", "--end-after-violation"], 1, &["FAIL  linearizable"]);
-    let verdict = place.json("verdict.json");
-    let checks = verdict["checks"].as_array().unwrap();
-    assert_eq!(checks.iter().filter(|check| check["verdict"] == "invalid").count(), 1, "{verdict}");
+    let words = ["FAIL  linearizable", "UNKNOWN  recovery", "did not use up its limits"];
+    check(&place, &["run", "workload.yaml", "--end-after-violation"], 1, &words);
 }
 
 #[test]

@@ -5,8 +5,8 @@ use test_support::{Place, check, installed};
 const SYSTEM: &str = include_str!("../../../workloads/systems/etcd/system.yaml");
 const RUN: [&str; 5] = ["run", "workload.yaml", "--seed", "1", "--full"];
 
-/// Returns a directory with a workload for three members of etcd and a spare. Its system file is the
-/// built-in one, with one text replaced by another.
+/// Returns a directory with a workload for three members of etcd and a spare. Its system file is
+/// the built-in one, with one text replaced by another.
 fn etcd([old, new]: [&str; 2], faults: &[&str]) -> Option<Place> {
     if !installed("etcd") {
         return None;

@@ -159,7 +159,7 @@ fn is_timed(draft: &Draft) -> bool {
 
 /// Lists the usual guarantees of a system, as far as its faults exist for it.
 fn guarantees(draft: &Draft, workload: &Path) -> Vec<&'static str> {
-    let mut names = draft.topology().guarantees();
+    let mut names = draft.usual_guarantees();
     names.retain(|name| is_valid(&Draft { guarantees: vec![name], ..draft.clone() }, workload));
     names
 }

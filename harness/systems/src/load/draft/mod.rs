@@ -93,6 +93,16 @@ impl Draft {
         }
     }
 
+    /// Lists the guarantees that such a system usually gives.
+    pub fn usual_guarantees(&self) -> Vec<&'static str> {
+        let mut names = self.topology().guarantees();
+        let changes_members = self.file.as_ref().is_none_or(|file| file.members().is_some());
+        if changes_members && self.topology() != Topology::Single {
+            names.push(steps::OF_MEMBERS);
+        }
+        names
+    }
+
     /// Whether the faults have fixed times. A test command may run for minutes, so no rule waits
     /// for its writes.
     pub fn has_fixed_times(&self) -> bool {
@@ -127,6 +137,7 @@ impl Draft {
 {system}clients:
   count: 12   # each has one operation in flight at a time
   rate: {rate}   # of all clients together
+  reconnect_every: 1s   # a server may serve its old connections, and accept no new ones
 {clients}workload:
 {work}{schedule}expect:
 {expectations}"

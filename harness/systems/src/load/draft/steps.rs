@@ -37,7 +37,7 @@ impl Topology {
     pub fn guarantees(self) -> Vec<&'static str> {
         let mut all = self.orderly_guarantees();
         if self != Self::Single {
-            all.extend(["survives-disk-errors", "survives-storm", OF_MEMBERS]);
+            all.extend(["survives-disk-errors", "survives-storm"]);
         }
         all
     }

@@ -22,6 +22,7 @@ use super::effect::Effect;
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
+use super::members::look_at_list;
 use super::rejoin::Absent;
 use crate::clients::{Rest, Steering};
 
@@ -159,6 +160,7 @@ impl OccurrenceTask {
             // The fault will report a node that still does not write.
             let _ = timeout(wait.limit, self.events.targets_write(occurrence)).await;
         }
+        look_at_list(&self.events.system, &self.events.membership).await;
         Some(began.elapsed())
     }
 

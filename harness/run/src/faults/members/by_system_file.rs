@@ -11,19 +11,15 @@ use faultline_spec::workload::Standing;
 use faultline_systems::system_file::SystemFromFile;
 use faultline_systems::system_file::file::members::MemberRules;
 use faultline_systems::{MemberChange, Members, System};
-use tokio::time::sleep;
-use tokio_util::task::AbortOnDropHandle;
 
 use super::joining::JoinStep;
-use super::lists::{list_of_majority, lists_of};
+use super::lists::refresh;
 use crate::faults::operator::{Edit, OperatorActions, Retry};
 
 /// How long to repeat a request. etcd, for one, adds no member while a node was seen to be away in
 /// the last five seconds, and an election of NATS alone takes up to nine.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
-/// The pause between two looks at a list, which a system may change by itself.
-const LIST_PAUSE: Duration = Duration::from_secs(1);
 
 /// The operator of a system whose file has `members`.
 pub(in crate::faults) struct FileOperator<'a> {
@@ -61,7 +57,9 @@ impl<'a> FileOperator<'a> {
 
     /// Returns the members as they are listed now, or else as they were known last.
     pub(super) async fn members(&self) -> Members {
-        refresh(self.actions).await.unwrap_or_else(|_| self.actions.membership.members())
+        refresh(&self.actions.system, &self.actions.membership)
+            .await
+            .unwrap_or_else(|_| self.actions.membership.members())
     }
 
     /// Removes a node, and returns the response as evidence.
@@ -177,7 +175,7 @@ impl<'a> FileOperator<'a> {
         if !self.rules.has_list() {
             return Err("there is no list".into());
         }
-        let members = refresh(self.actions).await?;
+        let members = refresh(&self.actions.system, &self.actions.membership).await?;
         if members.shows(change, node) {
             return Ok(());
         }
@@ -225,28 +223,4 @@ impl<'a> FileOperator<'a> {
 enum Confirmation {
     Response,
     List,
-}
-
-/// Follows the list of members from the first change on, until the task is dropped. Some systems
-/// give and take votes by themselves.
-pub(in crate::faults) fn follow_list(actions: &OperatorActions) -> Option<AbortOnDropHandle<()>> {
-    actions.system_file()?.file().members().filter(|rules| rules.has_list())?;
-    let actions = actions.clone();
-    Some(AbortOnDropHandle::new(tokio::spawn(async move {
-        loop {
-            sleep(LIST_PAUSE).await;
-            if actions.membership.has_changed() {
-                let _ = refresh(&actions).await;
-            }
-        }
-    })))
-}
-
-/// Asks for the list of members, and takes it over.
-async fn refresh(actions: &OperatorActions) -> Result<Members, String> {
-    let known = actions.membership.members();
-    let lists = lists_of(&actions.system, &[known.voters, known.learners].concat()).await;
-    let members = list_of_majority(&lists)?;
-    actions.membership.set_members(members.clone());
-    Ok(members)
 }

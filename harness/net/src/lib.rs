@@ -11,13 +11,15 @@
 //!   the harness reads and writes (`faultline_systems::maelstrom`).
 //!
 //! `messages` has what concerns single messages instead of packets, whoever carries them.
-//! `protocols` reads what nodes say to each other through the switch.
+//! `protocols` reads what nodes say to each other through the switch, and `names` serves their
+//! host names.
 
 mod direct;
 mod engine;
 pub mod http;
 mod mesh;
 mod messages;
+mod names;
 mod packets;
 mod protocols;
 mod published;
@@ -42,6 +44,7 @@ pub use mesh::Mesh;
 pub use messages::{
     Details, Journal, Message, MessageCounters, MessageLinks, MessageWatch, Occurrence,
 };
+pub use names::{NAME_SERVER, Names, connect};
 pub use packets::{LinkName, PacketRelays};
 pub use protocols::Reading;
 pub use published::{Destination, PublishedPort};
@@ -124,8 +127,8 @@ pub trait Links: Debug + Send + Sync {
         self.switch().map(|switch| switch.namespace(node))
     }
 
-    /// Returns the text of an `/etc/hosts` with the names of the nodes, if they have names.
-    fn hosts(&self) -> Option<String> {
+    /// Returns the host names of the run, if nodes have any.
+    fn names(&self) -> Option<&Arc<Names>> {
         None
     }
 

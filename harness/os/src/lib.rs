@@ -14,6 +14,7 @@ pub mod ledger;
 mod overlay;
 pub mod private_root;
 pub mod processes;
+mod resolver;
 pub mod resources;
 pub mod session;
 pub mod sink;

@@ -6,18 +6,18 @@
 //! until its run is closed.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::net::Ipv4Addr;
 use std::process::{Child, Command};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use netns::Namespace;
-use rustix::mount::mount_bind;
 use tokio::sync::oneshot;
 
 use crate::ledger::Ledger;
 use crate::processes::namespace::FirstProcess;
 use crate::processes::{Boot, Family, Machine, Memory, Places, Visitor};
+use crate::resolver::use_name_server;
 
 /// Where a process starts. By default it sees what the harness sees.
 #[derive(Clone, Debug, Default)]
@@ -51,14 +51,18 @@ impl Spawner {
     /// Starts the thread. Every process that it starts is in the ledger before the process is
     /// announced, and in a PID namespace of the run if `isolated` and the kernel allows it.
     ///
-    /// Names in `hosts`, if given, resolve for all of them.
-    pub fn start(ledger: Arc<Ledger>, isolated: bool, hosts: Option<PathBuf>) -> io::Result<Self> {
+    /// They resolve host names by `name_server`, if one is given.
+    pub fn start(
+        ledger: Arc<Ledger>,
+        isolated: bool,
+        name_server: Option<Ipv4Addr>,
+    ) -> io::Result<Self> {
         let (requests, queue) = channel();
         let (started, is_started) = channel();
         let home = Namespace::current()?;
         std::thread::Builder::new().name("spawner".into()).spawn(move || {
             let visitor = if isolated { Visitor::new().ok() } else { None };
-            let named = hosts.map_or(Ok(()), |hosts| name_hosts(&hosts));
+            let named = name_server.map_or(Ok(()), use_name_server);
             let first_process =
                 named.and_then(|()| if isolated { FirstProcess::start() } else { Ok(None) });
             match first_process {
@@ -166,12 +170,6 @@ impl Spawner {
         tokio::task::block_in_place(|| response.blocking_recv())
             .expect("the spawner always replies")
     }
-}
-
-/// Replaces `/etc/hosts` for the processes that this thread starts.
-fn name_hosts(hosts: &Path) -> io::Result<()> {
-    netns::leave_mounts()?;
-    Ok(mount_bind(hosts, "/etc/hosts")?)
 }
 
 /// Serves requests. `home` is the network namespace of the harness. Returns whether the spawner was

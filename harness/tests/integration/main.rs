@@ -15,6 +15,7 @@ mod failover;
 mod final_requests;
 mod first_gate;
 mod gray_failures;
+mod host_names;
 mod host_network;
 mod images;
 mod incidents;

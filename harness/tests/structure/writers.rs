@@ -58,7 +58,6 @@ const ALLOWED: [(&str, &[&str]); 6] = [
         &[
             "image/",
             "os/",
-            "systems/src/system_file/nodes/hosts.rs",
             "systems/src/system_file/nodes/installation.rs",
             "systems/src/system_file/nodes/programs.rs",
             "systems/src/system_file/suite/data.rs",

@@ -31,7 +31,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -42,6 +42,7 @@ use netns::Namespace;
 
 pub use self::bridge::Bridge;
 pub use self::cabling::enter_network_namespace;
+pub(crate) use self::cabling::is_private;
 pub use self::connections::Break;
 use self::fabric::Fabric;
 pub(crate) use self::gates::{Gates, SocketKind};
@@ -52,6 +53,7 @@ use self::relayed::RelayedPort;
 pub use self::responses::{Connection, REQUEST_BYTES_MAX, Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
 use super::engine::{Delay, Impairment, Rule, Tally};
+use super::names::{NameServer, Names};
 use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};
 use super::{LinkName, Links, MessageLinks, Reading};
 
@@ -77,6 +79,9 @@ pub struct Switch {
     /// Where the relay meets the nodes, if there is one.
     proxies: BTreeMap<String, Proxy>,
     relay: Option<ProtocolRelay>,
+    names: Arc<Names>,
+    /// The server in the namespace of each end.
+    name_servers: Mutex<BTreeMap<String, NameServer>>,
 }
 
 /// A node, or the clients.
@@ -99,7 +104,7 @@ impl Switch {
     /// nodes to this TCP port go through the relay, which [`Self::read`] starts.
     pub fn with_proxies(nodes: &[String], relayed: Option<u16>, seed: u64) -> anyhow::Result<Self> {
         ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
-        ensure!(cabling::is_private()?, "the switch must not touch the host's network");
+        ensure!(is_private()?, "the switch must not touch the host's network");
         let hub = Namespace::create().context("cannot create a network namespace")?;
 
         // Plug in the nodes and the clients, and then the proxies.
@@ -144,7 +149,23 @@ impl Switch {
             let inward = (ends[CLIENTS].port, ends[node].port);
             gates.insert(node.clone(), Arc::new(Gates::new(fabric.clone(), inward)));
         }
-        Ok(Self { ends, fabric, threads, gates, hub, messages: None, proxies, relay: None })
+        let hosts = nodes.iter().map(|node| (node.clone(), ends[node].address));
+        let names = Arc::new(Names::new(hosts, ends[CLIENTS].address));
+        let switch = Self {
+            ends,
+            fabric,
+            threads,
+            gates,
+            hub,
+            messages: None,
+            proxies,
+            relay: None,
+            names,
+            name_servers: Mutex::default(),
+        };
+        let serving = switch.ends.keys().try_for_each(|end| switch.serve_names(end));
+        serving.context("cannot start the name server of the run")?;
+        Ok(switch)
     }
 
     /// Reads what the nodes send to each other. To be called once, before they start. Faults can
@@ -220,6 +241,14 @@ impl Switch {
         self.gates[node].clone()
     }
 
+    /// Starts a name server in the namespace that an end has now, and stops its previous one.
+    fn serve_names(&self, end: &str) -> io::Result<()> {
+        let server = NameServer::start(&self.ends[end].namespace, &self.names)?;
+        let mut servers = self.name_servers.lock().expect("no thread panics while it holds them");
+        servers.insert(end.into(), server);
+        Ok(())
+    }
+
     /// Changes what the links pass. Published ports first add their drops to the active faults, and
     /// have followed the change when this returns.
     fn change<T>(&self, change: impl FnOnce() -> T) -> T {
@@ -271,6 +300,7 @@ impl Links for Switch {
     /// The proxy has the node's ends of relayed connections, so it forgets them, too.
     fn forget_connections(&self, node: &str) -> io::Result<()> {
         cabling::renew(&self.ends[node].namespace, self.address(node))?;
+        self.serve_names(node)?;
         let Some(Proxy { namespace, address }) = self.proxies.get(node) else { return Ok(()) };
         cabling::renew(namespace, *address)?;
         self.relay.iter().try_for_each(|relay| relay.listen(node))
@@ -320,10 +350,8 @@ impl Links for Switch {
         Some(self.address(node).into())
     }
 
-    fn hosts(&self) -> Option<String> {
-        let nodes = self.ends.iter().filter(|(name, _)| *name != CLIENTS);
-        let lines = nodes.map(|(name, end)| format!("{}\t{name}\n", end.address));
-        Some(format!("127.0.0.1\tlocalhost\n{}", lines.collect::<String>()))
+    fn names(&self) -> Option<&Arc<Names>> {
+        Some(&self.names)
     }
 
     fn switch(&self) -> Option<&Switch> {

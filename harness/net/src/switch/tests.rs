@@ -208,8 +208,6 @@ fn nodes_and_clients_reach_each_other_over_tcp_and_udp() {
         let long = "x".repeat(5_000);
         lab.send(&long);
         assert_eq!(receive(&lab.n2), long);
-        let hosts = "127.0.0.1\tlocalhost\n10.77.0.1\tn1\n10.77.0.2\tn2\n";
-        assert_eq!(lab.switch.hosts().unwrap(), hosts);
     });
 }
 
@@ -376,14 +374,12 @@ fn started_programs_see_the_network_of_their_node_and_its_names() {
     isolated("started_programs_see_the_network_of_their_node_and_its_names", || {
         let switch = Switch::open(&names(2), 1).unwrap();
         let directory = tempfile::tempdir().unwrap();
-        let hosts = directory.path().join("hosts");
-        std::fs::write(&hosts, switch.hosts().unwrap()).unwrap();
-        let before = std::fs::read_to_string("/etc/hosts").unwrap();
+        let before = std::fs::read_to_string("/etc/resolv.conf").ok();
         let ledger = Arc::new(Ledger::create(directory.path()).unwrap());
-        let spawner = Spawner::start(ledger, false, Some(hosts)).unwrap();
+        let spawner = Spawner::start(ledger, false, Some(*crate::NAME_SERVER.ip())).unwrap();
         let seen = |node: Option<&str>| {
             let mut command = Command::new("sh");
-            command.args(["-c", "cat /etc/hosts /proc/net/fib_trie"]).stdout(Stdio::piped());
+            command.args(["-c", "getent hosts n2; cat /proc/net/fib_trie"]).stdout(Stdio::piped());
             let namespace = node.map(|node| switch.namespace(node));
             let child = spawner.spawn_in(namespace, command);
             let output = child.unwrap().wait_with_output().unwrap();
@@ -391,11 +387,11 @@ fn started_programs_see_the_network_of_their_node_and_its_names() {
         };
         for (node, address) in [(Some("n1"), "10.77.0.1"), (None, "10.77.0.100")] {
             let seen = seen(node);
-            assert!(seen.starts_with(&switch.hosts().unwrap()), "{seen}");
+            assert!(seen.starts_with("10.77.0.2 "), "{seen}");
             let own = format!("|-- {address}\n");
             assert!(seen.contains(&own), "{seen}");
         }
-        assert_eq!(std::fs::read_to_string("/etc/hosts").unwrap(), before);
+        assert_eq!(std::fs::read_to_string("/etc/resolv.conf").ok(), before);
     });
 }
 

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 pub use self::accounts::Account;
 pub use self::enter::{ENTER_FAILED, enter};
 pub use self::paths::{copy_from_image, resolve};
-pub use self::root::{Root, hosts_file, runs_image};
+pub use self::root::{Root, runs_image};
 use crate::processes::User;
 
 /// The environment variable that passes a [`Container`] to `faultline enter`.

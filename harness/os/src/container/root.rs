@@ -4,6 +4,7 @@
 
 use std::fs::{self, Permissions};
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
@@ -19,21 +20,15 @@ use rustix::mount::{
 use super::Bind;
 use super::paths::on_host;
 use crate::overlay::Overlay;
+use crate::resolver::{HOSTS, resolv_conf};
 
 /// The directory of the writable layer, beside the mount point.
 pub(super) const LAYER: &str = "layer";
 /// The mount point of the directories that are in memory, beside the layer.
 const TMPFS: &str = "tmpfs";
-/// The node's copy of `/etc/hosts`, beside the layer.
-const HOSTS: &str = "hosts";
 const DEVICES: [&str; 5] = ["null", "zero", "full", "random", "urandom"];
 const STREAMS: [(&str, &str); 4] =
     [("fd", ""), ("stdin", "/0"), ("stdout", "/1"), ("stderr", "/2")];
-
-/// Returns the `/etc/hosts` of a node, given the `directory` of its [`Root`].
-pub fn hosts_file(directory: &Path) -> PathBuf {
-    directory.join(HOSTS)
-}
 
 /// The root of a node.
 #[derive(Clone, Debug)]
@@ -44,8 +39,9 @@ pub struct Root {
     pub image: PathBuf,
     pub digest: String,
     pub hostname: String,
-    /// The file of which each start gets a writable copy as `/etc/hosts`.
-    pub hosts: PathBuf,
+    /// The address of the node. None for a program that runs beside the clients.
+    pub address: Option<String>,
+    pub name_server: Ipv4Addr,
     /// The directories that are in memory, and empty at each start.
     pub tmpfs: Vec<PathBuf>,
     /// The symbolic links that replace directories of the image, as (path, destination).
@@ -59,12 +55,12 @@ impl Root {
 
     /// Returns the mounts of the files that each start renews.
     pub fn binds(&self) -> Vec<Bind> {
-        let hosts = Bind {
-            source: hosts_file(&self.directory),
-            target: "/etc/hosts".into(),
+        let files = self.resolver_files().map(|(name, _)| Bind {
+            source: self.directory.join(name),
+            target: Path::new("/etc").join(name),
             is_writable: true,
-        };
-        self.tmpfs_binds().chain([hosts]).collect()
+        });
+        self.tmpfs_binds().chain(files).collect()
     }
 
     /// Prepares it for a start of the node. Another image than before gets a new writable layer.
@@ -74,7 +70,9 @@ impl Root {
         let _ = unmount(self.directory.join(TMPFS), UnmountFlags::DETACH); // A first start has none.
         self.mount_root()?;
         self.mount_tmpfs().context("cannot mount `tmpfs`")?;
-        self.renew_hosts().context("cannot write /etc/hosts")?;
+        for (name, text) in self.resolver_files() {
+            self.renew(name, &text).with_context(|| format!("cannot write /etc/{name}"))?;
+        }
         self.links.iter().try_for_each(|(path, destination)| {
             self.link(path, destination).with_context(|| format!("cannot share {}", path.display()))
         })
@@ -102,11 +100,19 @@ impl Root {
         })
     }
 
-    /// Replaces the file in one step, because a client's command may be reading it.
-    fn renew_hosts(&self) -> io::Result<()> {
-        let next = self.directory.join("hosts.new");
-        fs::copy(&self.hosts, &next)?;
-        fs::rename(next, hosts_file(&self.directory))
+    /// Returns the names and the texts of the files in `/etc` that each start gets anew.
+    fn resolver_files(&self) -> [(&str, String); 2] {
+        // Entrypoints look for their own address in the hosts file, where Docker has it.
+        let own = self.address.as_ref().map(|address| format!("{address}\t{}\n", self.hostname));
+        let hosts = format!("{HOSTS}{}", own.unwrap_or_default());
+        [("hosts", hosts), ("resolv.conf", resolv_conf(self.name_server))]
+    }
+
+    /// Replaces a file in one step, because a client's command may be reading it.
+    fn renew(&self, name: &str, text: &str) -> io::Result<()> {
+        let next = self.directory.join(name).with_added_extension("new");
+        fs::write(&next, text)?;
+        fs::rename(next, self.directory.join(name))
     }
 
     /// Replaces a path of the root by a symbolic link, unless it already is that link.

@@ -105,7 +105,7 @@ impl Cluster {
         let node = self.nodes.get_mut(name)?;
         let boot = Boot {
             // Many servers fail if their host name does not resolve.
-            hostname: self.links.hosts().map(|_| name.into()),
+            hostname: self.links.names().map(|_| name.into()),
             has_tmp_per_node: self.system.has_tmp_per_node(),
             // The traces of the reference node have times of the host's monotonic clock.
             is_reboot: node.has_lost_power && !self.system.follows_node_contract(),

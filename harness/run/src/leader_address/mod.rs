@@ -12,15 +12,15 @@ use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
 use faultline_base::recorder::{Line, Recorder};
+use faultline_net::{Links, Names};
 use faultline_systems::System;
-use faultline_systems::system_file::LeaderName;
 use tokio_util::task::AbortOnDropHandle;
 
 pub(crate) use self::stale::{Response, StaleRequests};
-use crate::observer::Observer;
+use crate::observer::{Leader, Observer};
 
-/// How often the name is written again. A node that restarts may have copied the old one.
-const REFRESH_PAUSE: Duration = Duration::from_secs(1);
+/// How long one wait for another leader lasts.
+const WAIT_LIMIT: Duration = Duration::from_secs(1);
 /// How long applications wait for the first leader, after their servers are ready. It is short,
 /// because some systems have a leader only after their `setup`.
 const FIRST_LEADER_LIMIT: Duration = Duration::from_secs(3);
@@ -28,8 +28,8 @@ const FIRST_LEADER_LIMIT: Duration = Duration::from_secs(3);
 #[derive(Debug)]
 pub(crate) struct LeaderAddress {
     recorder: Arc<Recorder>,
-    /// None if the run has only published ports.
-    name: Option<LeaderName>,
+    /// None if the run has only published ports, or a node is called `leader`.
+    names: Option<Arc<Names>>,
     /// The nodes that cannot lead. They may be applications, which use the address.
     applications: Vec<String>,
     state: Mutex<State>,
@@ -54,6 +54,7 @@ impl LeaderAddress {
     /// Returns None unless Faultline starts the nodes from a system file, and they have one leader.
     pub(crate) fn of(
         system: &dyn System,
+        links: &dyn Links,
         nodes: &[String],
         recorder: &Arc<Recorder>,
     ) -> Option<Arc<Self>> {
@@ -64,7 +65,7 @@ impl LeaderAddress {
         }
         Some(Arc::new(Self {
             recorder: recorder.clone(),
-            name: system.leader_name(),
+            names: links.names().filter(|names| !names.is_leader_taken()).cloned(),
             applications: nodes.iter().filter(|node| !file.may_lead(node)).cloned().collect(),
             state: Mutex::default(),
         }))
@@ -81,7 +82,7 @@ impl LeaderAddress {
         let observer = observer.clone();
         AbortOnDropHandle::new(tokio::spawn(async move {
             loop {
-                observer.find_sole_leader(address.node().as_deref(), REFRESH_PAUSE).await;
+                observer.find_sole_leader(address.node().as_deref(), WAIT_LIMIT).await;
                 address.update(&observer);
             }
         }))
@@ -90,15 +91,11 @@ impl LeaderAddress {
     /// Applies the latest polls at once, for a caller whose next connection depends on them.
     pub(crate) fn update(&self, observer: &Observer) {
         let mut state = self.state();
-        let leader = observer.sole_leader().map(|leader| leader.node);
-        let Some(node) = leader.or_else(|| state.node.clone()) else { return };
-        let written = self.name.as_ref().map_or(Ok(()), |name| name.point_to(&node));
+        let Some(Leader { node, .. }) = observer.sole_leader() else { return };
         if state.node.as_ref() == Some(&node) {
             return;
         }
-        if let Err(error) = written {
-            self.recorder.record_problem(&format!("cannot move the name `leader`: {error}"));
-        }
+        self.names.iter().for_each(|names| names.set_leader(&node));
 
         let mut line = NodeLine::default();
         state.left.remove(&node);
@@ -130,7 +127,7 @@ impl EarlyWatch {
         system: &dyn System,
         nodes: &[String],
     ) -> Option<Self> {
-        if address.name.is_none() || address.applications.is_empty() {
+        if address.names.is_none() || address.applications.is_empty() {
             return None;
         }
         let observer = Arc::new(Observer::start_unrecorded(system, nodes, &address.recorder));

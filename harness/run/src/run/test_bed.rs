@@ -1,7 +1,6 @@
 //! The system under test of a run: its processes, links and clients.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -15,8 +14,8 @@ use faultline_base::output_file;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::{
-    DirectLinks, Journal, LinkName, Links, MessageLinks, PacketRelays, Reading, StreamRelays,
-    Switch,
+    DirectLinks, Journal, LinkName, Links, MessageLinks, NAME_SERVER, PacketRelays, Reading,
+    StreamRelays, Switch,
 };
 use faultline_os::disk::LossyDisks;
 use faultline_os::ledger::Ledger;
@@ -125,7 +124,7 @@ impl TestBed {
         cluster.intercept(workload, recorder, optional_disks);
 
         let waiting = options.progress.then(|| show_start(system.clone()));
-        let leader_address = LeaderAddress::of(&*system, &names, recorder);
+        let leader_address = LeaderAddress::of(&*system, &*links, &names, recorder);
         if let Some(address) = leader_address.as_ref().filter(|_| system.suite().is_some()) {
             requests.watch_former_leaders(address.clone());
         }
@@ -352,6 +351,11 @@ impl Surroundings {
             (None, Some((program, links))) => Arc::new(Maelstrom::open(&setup, program, links)?),
             (None, None) => Arc::new(Raft::open(&setup, &links)?),
         };
+        if let Some(names) = links.names() {
+            // Readers of the run find the nodes in its logs by these names and addresses.
+            let written = output_file::write_text(&directory.file("hosts"), &names.listing());
+            written.context("cannot write the node names")?;
+        }
         Ok(Self { system, links, platform: Platform::Machine(spawner) })
     }
 
@@ -477,18 +481,8 @@ fn directory_entries(workload: &Workload) -> lossyfs::DirectoryEntries {
 /// Starts the thread that starts processes, and its ledger.
 fn spawner(directory: &RunDirectory, links: &dyn Links, isolated: bool) -> anyhow::Result<Spawner> {
     let ledger = Ledger::create(directory.path()).context("cannot write the cleanup ledger")?;
-    let hosts = match links.hosts() {
-        Some(text) => {
-            let path = directory.file("hosts");
-            // It becomes `/etc/hosts`, also for nodes that run as another user.
-            let written = output_file::write_text(&path, &text)
-                .and_then(|()| std::fs::set_permissions(&path, PermissionsExt::from_mode(0o644)));
-            written.context("cannot write the node names")?;
-            Some(path)
-        }
-        None => None,
-    };
-    let spawner = Spawner::start(Arc::new(ledger), isolated, hosts);
+    let name_server = links.names().map(|_| *NAME_SERVER.ip());
+    let spawner = Spawner::start(Arc::new(ledger), isolated, name_server);
     spawner.context("cannot start the thread that starts nodes")
 }
 

@@ -21,7 +21,6 @@ use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -161,7 +160,7 @@ impl HttpClient {
 
     async fn connect(&mut self, server: &Server) -> Result<HttpConnection, String> {
         let stream =
-            TcpStream::connect(&server.address).await.map_err(|error| error.to_string())?;
+            faultline_net::connect(&server.address).await.map_err(|error| error.to_string())?;
         stream.set_nodelay(true).map_err(|error| error.to_string())?;
         let local = stream.local_addr().map_err(|error| error.to_string())?;
         match &server.tls {

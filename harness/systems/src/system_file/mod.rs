@@ -43,7 +43,6 @@ pub use self::nodes::companions::{
 };
 use self::nodes::exposure::Exposure;
 use self::nodes::host_network::HostNetwork;
-pub use self::nodes::hosts::LeaderName;
 pub use self::nodes::images::image_digests;
 use self::nodes::installation::data_directory;
 pub use self::nodes::program::Launcher;
@@ -185,11 +184,6 @@ impl SystemFromFile {
 
     pub fn file(&self) -> &SystemFile {
         &self.file
-    }
-
-    /// Returns the host name `leader`, unless the run has no host names, or a node has that one.
-    pub fn leader_name(&self) -> Option<LeaderName> {
-        self.nodes.leader_name()
     }
 
     /// Asks the leader to make another node its successor. Returns the response as evidence.

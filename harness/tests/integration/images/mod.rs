@@ -40,7 +40,7 @@ fn image_runs_as_its_configuration_says() {
         environment: { B: file }, mounts: { /etc/app.conf: app.conf }, aliases: [db.local],
         before_start: [[sh, -c, "printf {{ node.incarnation }} >>/starts"]]"#;
     let ready = "ready: { log: '\\|' }\nsetup: [{ run: { image: 'docker-archive:app.tar', \
-        program: grep, arguments: [db.local, /etc/hosts] } }]";
+        program: nslookup, arguments: [db.local] } }]";
     system(&place, node, ready);
     let kill = "faults: [{ at: 500ms, for: 100ms, all_of: [kill: { node: n1 }] }]";
     place.run(&format!("{WORKLOAD}{kill}"), 0, &[]);

@@ -22,7 +22,7 @@ pub(super) struct Wire {
 impl Wire {
     /// Connects to `host:port`.
     pub(super) async fn connect(address: &str) -> Result<Self, String> {
-        let stream = TcpStream::connect(address).await.map_err(|error| error.to_string())?;
+        let stream = faultline_net::connect(address).await.map_err(|error| error.to_string())?;
         stream.set_nodelay(true).map_err(|error| error.to_string())?;
         let local = stream.local_addr().map_err(|error| error.to_string())?;
         Ok(Self { stream: Either::Left(stream), received: BytesMut::new(), local })

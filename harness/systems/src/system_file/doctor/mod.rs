@@ -4,6 +4,7 @@
 //! names the key of the file that has to change.
 
 mod advice;
+mod names;
 mod operations;
 mod probes;
 mod script;
@@ -105,6 +106,7 @@ impl<'a> Doctor<'a> {
     /// Tries all probes and operations.
     pub async fn try_file(&mut self) -> Result<(), Surprise> {
         self.try_ready(&self.system.nodes.layout().nodes[0]).await?;
+        self.try_name(&self.system.nodes.layout().nodes[0])?;
         self.try_rejoined(&self.system.nodes.layout().voters()).await?;
         self.try_leader().await?;
         self.try_leader_pattern()?;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use faultline_image::Image;
+use faultline_net::NAME_SERVER;
 use faultline_os::container::{Account, Bind, Container, Root, copy_from_image, resolve};
 use faultline_spec::template::{Scope, Template};
 use serde_json::json;
@@ -18,7 +19,7 @@ const HERE: &str = "/faultline/here";
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The directory of a node's root, within that of the node.
-pub(crate) const ROOT_DIRECTORY: &str = "container";
+const ROOT_DIRECTORY: &str = "container";
 
 /// What a container is made from.
 #[derive(Clone, Copy)]
@@ -31,9 +32,8 @@ pub(crate) struct Blueprint<'a> {
 }
 
 impl Blueprint<'_> {
-    /// Describes the root and the container. `dir` is the directory of the node, and `hosts` is the
-    /// file with the names of all nodes.
-    pub(crate) fn build(&self, dir: &Path, hosts: &Path) -> anyhow::Result<(Root, Container)> {
+    /// Describes the root and the container. `dir` is the directory of the node.
+    pub(crate) fn build(&self, dir: &Path) -> anyhow::Result<(Root, Container)> {
         let Image { digest, root: image, config, .. } = self.image;
         let hostname = render_or(self.spec.hostname.as_ref(), self.node_field("name"), self.scope)?;
         let root = Root {
@@ -41,7 +41,8 @@ impl Blueprint<'_> {
             image: image.clone(),
             digest: digest.clone(),
             hostname: hostname.clone(),
-            hosts: hosts.into(),
+            address: None,
+            name_server: *NAME_SERVER.ip(),
             tmpfs: self.spec.tmpfs.iter().map(PathBuf::from).collect(),
             links: self.shares.iter().filter_map(Share::link).collect(),
         };
@@ -159,7 +160,7 @@ impl Blueprint<'_> {
     }
 
     /// Returns a field of `node` as templates see it, or an empty text.
-    fn node_field(&self, field: &str) -> String {
+    pub(crate) fn node_field(&self, field: &str) -> String {
         self.scope.value("node").unwrap_or_default()[field].as_str().unwrap_or_default().into()
     }
 }

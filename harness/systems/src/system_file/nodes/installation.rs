@@ -167,8 +167,7 @@ impl Installation<'_> {
     /// Returns the files of its image and its mounts, if it has an image.
     pub(crate) fn files(&self) -> anyhow::Result<Option<Files>> {
         let Some(blueprint) = self.blueprint() else { return Ok(None) };
-        let (root, container) =
-            blueprint.build(&self.node_directory, &self.directory.file("hosts"))?;
+        let (root, container) = blueprint.build(&self.node_directory)?;
         Ok(Some(Files { image: Some(root.image), binds: container.binds }))
     }
 
@@ -198,11 +197,11 @@ impl Installation<'_> {
 
     /// Mounts the root of the container, in the namespace of the node if it has one.
     fn mount(&self, blueprint: Blueprint<'_>, site: &Site) -> anyhow::Result<Container> {
-        let hosts = std::path::absolute(self.directory.file("hosts"))?;
-        let (root, container) = blueprint.build(&self.node_directory, &hosts)?;
+        let (mut root, container) = blueprint.build(&self.node_directory)?;
         match &site.namespace {
             None => self.spawner.call(move || root.mount())?,
             Some(namespace) => {
+                root.address = Some(blueprint.node_field("address"));
                 // Any user of a container may listen on any port, as in Docker. Where `/proc/sys`
                 // is read-only, a node that needs this says so in its log.
                 let setting = "/proc/sys/net/ipv4/ip_unprivileged_port_start";

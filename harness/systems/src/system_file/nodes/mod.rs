@@ -5,7 +5,7 @@ mod container;
 pub(crate) mod exposure;
 pub(crate) mod files;
 pub(crate) mod host_network;
-pub(crate) mod hosts;
+mod hosts;
 pub(crate) mod images;
 pub(crate) mod installation;
 pub(crate) mod keys;
@@ -24,7 +24,6 @@ use std::time::Duration;
 use anyhow::{Context, Error, anyhow, ensure};
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::Links;
-use faultline_os::container::hosts_file;
 use faultline_os::private_root::PrivateRoot;
 use faultline_os::processes::{User, own_tmp};
 use faultline_os::spawner::Spawner;
@@ -34,9 +33,8 @@ use faultline_spec::workload::{Fault, FaultRule, Layout, SystemSection};
 use netns::Namespace;
 use serde_json::{Value, json};
 
-use self::container::{Blueprint, ROOT_DIRECTORY};
+use self::container::Blueprint;
 use self::files::Files;
-use self::hosts::LeaderName;
 use self::installation::{Installation, data_directory};
 use self::program::{Launcher, find_program};
 use self::sdk::Sdk;
@@ -142,7 +140,7 @@ impl Nodes {
 
         file.admit_users(setup.directory.path())?;
         let mut faults = setup.workload.faults.iter().flat_map(FaultRule::faults);
-        names.iter().try_for_each(|name| nodes.check(name))?;
+        names.iter().try_for_each(|name| nodes.check(name, links))?;
         if faults.any(|fault| matches!(fault, Fault::PowerLoss(_))) {
             nodes.check_power_loss()?;
         }
@@ -152,16 +150,14 @@ impl Nodes {
         Ok(nodes)
     }
 
-    pub(crate) fn leader_name(&self) -> Option<LeaderName> {
-        let mut copies = Vec::new();
-        let mut addresses = BTreeMap::new();
-        for (name, scope) in &self.own {
-            addresses.insert(name.clone(), scope.value("node")?["address"].as_str()?.into());
-            if self.spec(name)?.image.is_some() {
-                copies.push(hosts_file(&self.directory.data(name).join(ROOT_DIRECTORY)));
-            }
-        }
-        LeaderName::new(self.directory.file("hosts"), copies, addresses)
+    /// Calls a function in the network of a node, with the files that programs of the run see.
+    /// Returns None if the node has no network of its own.
+    pub(crate) fn call_at<T: Send + 'static>(
+        &self,
+        node: &str,
+        call: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<std::io::Result<T>> {
+        Some(self.spawner.call_in(self.namespaces.get(node)?.clone(), call))
     }
 
     pub(crate) fn layout(&self) -> Layout {
@@ -387,9 +383,9 @@ impl Nodes {
         Ok(())
     }
 
-    /// Checks before anything starts that a node can run in both of its versions, and adds its
-    /// names to the hosts file.
-    fn check(&self, node: &str) -> anyhow::Result<()> {
+    /// Checks before anything starts that a node can run in both of its versions, and lets its
+    /// aliases resolve.
+    fn check(&self, node: &str, links: &dyn Links) -> anyhow::Result<()> {
         let Some(spec) = self.spec(node) else { return Ok(()) };
         let needs_switch = spec.image.is_some() || !spec.aliases.is_empty();
         ensure!(!needs_switch || self.namespaces.contains_key(node), NEEDS_SWITCH);
@@ -400,7 +396,11 @@ impl Nodes {
         if self.system.next_version().is_some() {
             original.check_upgrade(&self.installation(node, spec, &next_scope)?)?;
         }
-        hosts::add_names(&self.directory.file("hosts"), spec, &self.own[node])
+        let aliases = hosts::aliases(spec, &self.own[node])?;
+        if let Some(names) = links.names() {
+            aliases.into_iter().for_each(|alias| names.add_alias(node, alias));
+        }
+        Ok(())
     }
 }
 

@@ -50,8 +50,8 @@ pub use protocols::Reading;
 pub use published::{Destination, PublishedPort};
 pub use streams::StreamRelays;
 pub use switch::{
-    Break, Bridge, Connection, Exchange, REQUEST_BYTES_MAX, Replacement, Selector, Switch, Tap,
-    Turn, enter_network_namespace, try_switch,
+    Address, Break, Bridge, Connection, Exchange, REQUEST_BYTES_MAX, Replacement, Selector, Switch,
+    Tap, Turn, enter_network_namespace, try_switch,
 };
 
 /// The links of a run. They close when this is dropped.

@@ -6,6 +6,7 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
+mod addresses;
 pub mod changes;
 mod data;
 mod equality;
@@ -29,6 +30,7 @@ use serde::de::{Error as _, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
+pub use self::addresses::CurrentAddress;
 pub use self::data::plain;
 use self::data::{DATA_ENVIRONMENT, FUNCTIONS};
 pub use self::data::{key_of, to_item, to_json};

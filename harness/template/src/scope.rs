@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::Kept;
+use super::addresses::{CurrentAddress, following};
 use super::language::text_of;
 use super::tokens::variables::Variables;
 
@@ -105,6 +106,16 @@ impl Scope {
     /// Adds `kept`, including the values that are set later.
     pub fn with_kept(self, kept: &Arc<Kept>) -> Self {
         self.with_item("kept", Item::from_dyn_object(kept.clone()))
+    }
+
+    /// Lets `address` follow each node in `node`, `nodes`, `peers` and `roles`.
+    pub fn with_addresses(mut self, addresses: &BTreeMap<String, impl CurrentAddress>) -> Self {
+        for name in ["node", "nodes", "peers", "roles"] {
+            if let Some(value) = self.value(name) {
+                self = self.with_item(name, following(&value, addresses));
+            }
+        }
+        self
     }
 
     /// Returns the value of a name that is a text.

@@ -13,6 +13,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use self::client::connect;
 pub(crate) use self::server::NameServer;
+use crate::Address;
 
 /// Where Docker has its server too, so configurations that name it keep working.
 pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 11), 53);
@@ -39,12 +40,14 @@ struct Zone {
 struct Host {
     node: String,
     aliases: Vec<String>,
-    address: Ipv4Addr,
+    address: Address,
+    /// Whether its names resolve.
+    is_published: bool,
 }
 
 impl Names {
     pub(crate) fn new(
-        nodes: impl IntoIterator<Item = (String, Ipv4Addr)>,
+        nodes: impl IntoIterator<Item = (String, Address)>,
         clients: Ipv4Addr,
     ) -> Self {
         let hosts = nodes.into_iter().map(Host::new).collect();
@@ -59,6 +62,16 @@ impl Names {
         if !host.is_called(&alias) {
             host.aliases.push(alias);
         }
+    }
+
+    /// Lets the names of a node resolve again.
+    pub fn publish(&self, node: &str) {
+        self.zone().host_mut(node).is_published = true;
+    }
+
+    /// Removes the names of a node. `leader` stays, like the endpoint of a provider.
+    pub(crate) fn withdraw(&self, node: &str) {
+        self.zone().host_mut(node).is_published = false;
     }
 
     /// Whether a node is called `leader`. It then keeps that name.
@@ -80,14 +93,17 @@ impl Names {
     fn addresses(&self, name: &str) -> Vec<Ipv4Addr> {
         let zone = self.zone();
         let called = zone.hosts.iter().filter(|host| host.is_called(name));
-        let addresses = Vec::from_iter(called.map(|host| host.address));
-        if addresses.is_empty() { Vec::from_iter(zone.special(name)) } else { addresses }
+        if called.clone().next().is_none() {
+            return Vec::from_iter(zone.special(name));
+        }
+        called.filter(|host| host.is_published).map(|host| host.address.get()).collect()
     }
 
     /// Returns the name of an address, for reverse lookups.
     fn name(&self, address: Ipv4Addr) -> Option<String> {
         let zone = self.zone();
-        let host = zone.hosts.iter().find(|host| host.address == address)?;
+        let host =
+            zone.hosts.iter().find(|host| host.is_published && host.address.get() == address)?;
         Some(host.node.clone())
     }
 
@@ -101,7 +117,11 @@ impl Zone {
     fn special(&self, name: &str) -> Option<Ipv4Addr> {
         if name.eq_ignore_ascii_case(LEADER) {
             let leader = self.leader.as_ref()?;
-            return self.hosts.iter().find(|host| host.node == *leader).map(|host| host.address);
+            return self
+                .hosts
+                .iter()
+                .find(|host| host.node == *leader)
+                .map(|host| host.address.get());
         }
         // All names below `localhost` are the loopback (RFC 6761, section 6.3).
         if name.rsplit('.').next()?.eq_ignore_ascii_case(LOCALHOST) {
@@ -116,8 +136,8 @@ impl Zone {
 }
 
 impl Host {
-    fn new((node, address): (String, Ipv4Addr)) -> Self {
-        Self { node, aliases: Vec::new(), address }
+    fn new((node, address): (String, Address)) -> Self {
+        Self { node, aliases: Vec::new(), address, is_published: true }
     }
 
     fn names(&self) -> impl Iterator<Item = &String> {

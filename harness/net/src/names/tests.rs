@@ -7,7 +7,8 @@ use super::server::{MESSAGE_BYTES_MAX, respond};
 use super::*;
 
 fn names(nodes: u8) -> Names {
-    let nodes = (1..=nodes).map(|number| (format!("n{number}"), [10, 77, 0, number].into()));
+    let nodes =
+        (1..=nodes).map(|number| (format!("n{number}"), Ipv4Addr::new(10, 77, 0, number).into()));
     Names::new(nodes, [10, 77, 0, 100].into())
 }
 
@@ -53,6 +54,20 @@ fn leader_moves_unless_a_node_has_that_alias() {
     }
     names.add_alias("n3", "leader".into());
     assert_eq!(ask(&names, "leader", A).unwrap(), "10.77.0.3");
+}
+
+#[test]
+fn withdrawn_node_has_no_names_but_stays_the_leader() {
+    let names = names(2);
+    ["n1", "n2"].iter().for_each(|node| names.add_alias(node, "db".into()));
+    names.set_leader("n1");
+    names.withdraw("n1");
+    assert_eq!(ask(&names, "n1", A), None);
+    assert_eq!(ask(&names, "1.0.77.10.in-addr.arpa", PTR), None);
+    assert_eq!(ask(&names, "db", A).unwrap(), "10.77.0.2");
+    assert_eq!(ask(&names, "leader", A).unwrap(), "10.77.0.1");
+    names.publish("n1");
+    assert_eq!(ask(&names, "n1", A).unwrap(), "10.77.0.1");
 }
 
 #[test]

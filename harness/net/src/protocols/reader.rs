@@ -90,13 +90,14 @@ impl Connections {
     fn take(&mut self, segment: Segment) {
         let from = segment.from;
         let to = segment.to;
-        let Reading { protocol, nodes, .. } = &self.transcript.reading;
-        let Some(sender) = nodes.get(from.ip()) else { return };
-        let Some(receiver) = nodes.get(to.ip()) else { return };
+        let reading = &self.transcript.reading;
         // A SYN without an ACK comes from the dialer of a new connection.
-        if segment.opens && !segment.acknowledges {
-            let link = (sender.clone(), receiver.clone());
-            self.open.insert((from, to), Connection::new(Conversation::new(*protocol, link)));
+        if segment.opens
+            && !segment.acknowledges
+            && let Some(link) = reading.node_at(*from.ip()).zip(reading.node_at(*to.ip()))
+        {
+            let conversation = Conversation::new(reading.protocol, link);
+            self.open.insert((from, to), Connection::new(conversation));
         }
 
         let is_dialer = self.open.contains_key(&(from, to));

@@ -12,7 +12,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -28,7 +28,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::transcript::{Conversation, Reading, Transcript};
 use super::{End, Piece};
 use crate::engine::Gone;
-use crate::{LinkName, MessageLinks};
+use crate::{Address, LinkName, MessageLinks};
 
 /// How long the relay tries to reach a node that another has dialled.
 const DIAL_LIMIT: Duration = Duration::from_secs(5);
@@ -40,7 +40,7 @@ const READ_BYTES: usize = 1 << 16;
 /// The network namespace that has the address of a node as well.
 #[derive(Clone, Debug)]
 pub(crate) struct Proxy {
-    pub address: Ipv4Addr,
+    pub address: Address,
     pub namespace: Arc<Namespace>,
 }
 
@@ -96,7 +96,7 @@ impl ProtocolRelay {
     pub(crate) fn listen(&self, node: &str) -> io::Result<()> {
         let Proxy { address, namespace } = &self.relay.proxies[node];
         let port = self.relay.port;
-        let listener = namespace.within(|| std::net::TcpListener::bind((*address, port)))?;
+        let listener = namespace.within(|| std::net::TcpListener::bind((address.get(), port)))?;
         listener.set_nonblocking(true)?;
         let accept = self.relay.clone().accept(node.into(), TcpListener::from_std(listener)?);
         lock(&self.listeners).insert(node.into(), AbortOnDropHandle::new(tokio::spawn(accept)));
@@ -132,7 +132,7 @@ impl Relay {
 
     fn name(&self, address: IpAddr) -> Option<String> {
         let mut proxies = self.proxies.iter();
-        proxies.find(|(_, it)| it.address == address).map(|(name, _)| name.clone())
+        proxies.find(|(_, it)| it.address.get() == address).map(|(name, _)| name.clone())
     }
 
     /// Connects a node to the one that it has dialled, until they end the connection.
@@ -162,7 +162,7 @@ impl Relay {
     async fn dial(&self, link: &LinkName) -> io::Result<TcpStream> {
         let (from, to) = link;
         let socket = self.proxies[from].namespace.within(TcpSocket::new_v4)?;
-        let address = (self.proxies[to].address, self.port).into();
+        let address = (self.proxies[to].address.get(), self.port).into();
         let stream = tokio::time::timeout(DIAL_LIMIT, socket.connect(address)).await??;
         stream.set_nodelay(true)?;
         Ok(stream)
@@ -290,6 +290,8 @@ impl Drop for Lane<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::net::Ipv4Addr;
+
     use super::super::tests::reading;
     use super::*;
 

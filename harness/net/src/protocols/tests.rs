@@ -111,8 +111,8 @@ fn address(node: u8) -> Ipv4Addr {
 /// Has five nodes of etcd read, whose traces go to `wire` in a directory. Returns their links, too.
 pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
     let recorder = Arc::new(Recorder::create(&place.join("history.jsonl")).unwrap());
-    let nodes: HashMap<_, _> = (1..=5).map(|node| (address(node), format!("n{node}"))).collect();
-    let names: Vec<_> = nodes.values().cloned().collect();
+    let nodes = BTreeMap::from_iter((1..=5).map(|node| (format!("n{node}"), address(node).into())));
+    let names: Vec<_> = nodes.keys().cloned().collect();
     let messages = MessageLinks::new(&names, 1, Journal::without_file(recorder.clone()));
     let protocol = Protocol::EtcdRaft;
     let directory = place.join("wire");

@@ -1,6 +1,6 @@
 //! What is known of the messages between the nodes of a run, however they are read.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,14 +11,14 @@ use faultline_base::recorder::Recorder;
 use super::terms::{Bounds, Regression, Terms};
 use super::wire_trace::WireTrace;
 use super::{Decoder, End, Message, Piece, Protocol};
-use crate::LinkName;
+use crate::{Address, LinkName};
 
 /// What to read, and where to write it.
 #[derive(Debug)]
 pub struct Reading {
     pub protocol: Protocol,
-    /// The nodes whose messages are read, by their addresses.
-    pub nodes: HashMap<Ipv4Addr, String>,
+    /// The nodes whose messages are read, with their addresses.
+    pub nodes: BTreeMap<String, Address>,
     /// Whether the members stay the same.
     pub has_fixed_members: bool,
     /// The directory for each node's wire trace.
@@ -30,7 +30,12 @@ impl Reading {
     /// Whether the messages on a link are read.
     pub(super) fn includes(&self, link: &LinkName) -> bool {
         let (from, to) = link;
-        [from, to].iter().all(|end| self.nodes.values().any(|node| node == *end))
+        [from, to].iter().all(|end| self.nodes.contains_key(*end))
+    }
+
+    /// Returns the node that has an address now.
+    pub(super) fn node_at(&self, address: Ipv4Addr) -> Option<String> {
+        self.nodes.iter().find(|(_, own)| own.get() == address).map(|(node, _)| node.clone())
     }
 }
 
@@ -48,7 +53,7 @@ pub(super) struct Transcript {
 
 impl Transcript {
     pub(super) fn new(reading: Reading) -> Self {
-        let wire_trace = WireTrace::new(reading.protocol, reading.nodes.values().cloned());
+        let wire_trace = WireTrace::new(reading.protocol, reading.nodes.keys().cloned());
         let terms = Terms::default();
         let late_leaders = BTreeMap::new();
         Self { reading, wire_trace, terms, late_leaders, is_complete: true }

@@ -97,6 +97,14 @@ struct Route {
     gates: Option<Arc<Gates>>,
 }
 
+impl Route {
+    /// On the switch, the node may have got another address meanwhile.
+    fn target(&self) -> SocketAddr {
+        let Some(gates) = &self.gates else { return self.target };
+        (gates.address(), self.target.port()).into()
+    }
+}
+
 struct Proxy {
     listener: Arc<Listener>,
     routes: Vec<Arc<Route>>,
@@ -182,7 +190,7 @@ impl Proxy {
         if let Some(gates) = &route.gates {
             gates.add(Arc::downgrade(&client) as _, SocketKind::Connection);
         }
-        match socket.connect(route.target).await {
+        match socket.connect(route.target()).await {
             Ok(node) => {
                 self.was_accepted.store(true, Ordering::Relaxed);
                 relay(&client, &node).await;

@@ -14,6 +14,8 @@ use rtnetlink::{
 };
 use rustix::net::netdevice::name_to_index;
 
+use super::address::is_in_network;
+
 /// The interface of each end.
 const INTERFACE: &str = "eth0";
 const BRIDGE: &str = "bridge";
@@ -76,6 +78,7 @@ pub(super) fn renew(end: &Namespace, address: Ipv4Addr) -> io::Result<()> {
     end.within(|| {
         configure(async |netlink| {
             let link = LinkUnspec::new_with_ifindex(index(INTERFACE)?);
+            let link = link.address(link_layer_address(address).into());
             let link = link.setns_by_fd(new.as_fd().as_raw_fd()).build();
             netlink.link().set(link).execute().await.map_err(io::Error::other)
         })
@@ -90,6 +93,12 @@ pub(super) fn link_layer_address(address: Ipv4Addr) -> [u8; 6] {
     let [first, second] = LOCALLY_ADMINISTERED;
     let [a, b, c, d] = address.octets();
     [first, second, a, b, c, d]
+}
+
+/// Whether a link-layer address belongs to an address of the run's network.
+pub(super) fn is_derived(link_layer: &[u8]) -> bool {
+    let octets = link_layer.strip_prefix(&LOCALLY_ADMINISTERED).and_then(<[u8]>::as_array::<4>);
+    octets.is_some_and(|octets| is_in_network((*octets).into()))
 }
 
 /// Joins ends by a bridge of the kernel in another namespace.

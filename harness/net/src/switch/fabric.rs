@@ -7,6 +7,7 @@ mod responses;
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
@@ -16,6 +17,7 @@ use faultline_base::recorder::Recorder;
 
 use super::super::engine::{Concern, Gone, Item, Link, Passage, Rule, Tally};
 use super::super::protocols::ProtocolReader;
+use super::cabling::is_derived;
 use super::connections::{Break, Breaker, Fate};
 use super::frame::{self, Fragmented, Packets};
 use super::outbox::{Outbox, send_changed};
@@ -124,8 +126,12 @@ impl Fabric {
 
     /// Returns the port of a node, and that of its proxy if it has one.
     pub(super) fn ports_of(&self, node: usize) -> impl Iterator<Item = &Port> {
-        let address = self.ports[node].address;
-        self.ports.iter().filter(move |port| port.address == address)
+        let address = self.ports[node].address();
+        self.ports.iter().filter(move |port| port.address() == address)
+    }
+
+    pub(super) fn address(&self, port: usize) -> Ipv4Addr {
+        self.ports[port].address()
     }
 
     pub(super) fn clients(&self) -> &Port {
@@ -297,6 +303,8 @@ impl Fabric {
 
         let receivers = match self.ports.iter().position(|it| it.has(packets.destination())) {
             Some(to) => to..to + 1,
+            // A node has left this address. Its copies would look like traffic to the others.
+            None if is_derived(packets.destination()) => return,
             None if from < self.ends.len() => 0..self.ends.len(),
             // Frames from proxies are not flooded.
             None => return,
@@ -312,12 +320,12 @@ impl Fabric {
     /// packet sets out that they could affect. Returns false for other frames.
     fn forward_arp(&self, from: usize, packets: &Packets<'_>) -> bool {
         let Some((sender, target)) = packets.arp() else { return false };
-        if sender != self.ports[from].address || sender == target {
+        if sender != self.ports[from].address() || sender == target {
             return false;
         }
         // A node and its proxy have the same address, and both must learn those of others.
         let mut is_known = false;
-        for port in self.ports.iter().filter(|port| port.address == target) {
+        for port in self.ports.iter().filter(|port| port.address() == target) {
             port.send(packets.bytes());
             is_known = true;
         }
@@ -456,8 +464,8 @@ impl Fabric {
         let Some(segment) = packets.segment() else { return &self.ports[to] };
 
         // Proxies lack the addresses that nodes have added themselves.
-        let has_usual_addresses = *segment.from.ip() == self.ports[from].address
-            && *segment.to.ip() == self.ports[to].address;
+        let has_usual_addresses = *segment.from.ip() == self.ports[from].address()
+            && *segment.to.ip() == self.ports[to].address();
         let exit = if has_usual_addresses { relayed.exit(link, segment) } else { to };
         &self.ports[exit]
     }

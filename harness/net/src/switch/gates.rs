@@ -4,6 +4,7 @@
 //! a node that is unreachable. A client that relies on the timeouts of TCP would hang.
 
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
@@ -53,6 +54,12 @@ struct Drops {
 impl Gates {
     pub(super) fn new(fabric: Arc<Fabric>, inward: (usize, usize)) -> Self {
         Self { fabric, inward, all: Mutex::default() }
+    }
+
+    /// Returns the address that the node has now.
+    pub(crate) fn address(&self) -> Ipv4Addr {
+        let (_, node) = self.inward;
+        self.fabric.address(node)
     }
 
     /// Lets a socket follow the links of the node, for as long as it is open.

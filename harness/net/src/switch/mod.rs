@@ -9,6 +9,7 @@
 //! Nothing has a name or a mount. Namespaces, interfaces and cables vanish with the harness,
 //! however it ends.
 
+mod address;
 mod bridge;
 mod cabling;
 mod checksum;
@@ -40,6 +41,8 @@ use faultline_base::recorder::Recorder;
 use faultline_spec::plan::CLIENTS;
 use netns::Namespace;
 
+pub use self::address::Address;
+use self::address::{CLIENTS_NUMBER, address};
 pub use self::bridge::Bridge;
 pub use self::cabling::enter_network_namespace;
 pub(crate) use self::cabling::is_private;
@@ -57,10 +60,6 @@ use super::names::{NameServer, Names};
 use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};
 use super::{LinkName, Links, MessageLinks, Reading};
 
-/// The network of every run. Only the namespaces of the run see it.
-const NETWORK: [u8; 3] = [10, 77, 0];
-/// The last number of the clients' address. Those of nodes are their positions, from 1.
-const CLIENTS_NUMBER: u8 = 100;
 /// The discard service (RFC 863), which no host offers: probes go there.
 const DISCARD: u16 = 9;
 
@@ -82,6 +81,8 @@ pub struct Switch {
     names: Arc<Names>,
     /// The server in the namespace of each end.
     name_servers: Mutex<BTreeMap<String, NameServer>>,
+    /// The new address that a node got last.
+    latest_address: Address,
 }
 
 /// A node, or the clients.
@@ -89,7 +90,7 @@ pub struct Switch {
 struct End {
     /// The number of its port.
     port: usize,
-    address: Ipv4Addr,
+    address: Address,
     namespace: Arc<Namespace>,
 }
 
@@ -119,16 +120,17 @@ impl Switch {
                 _ => Namespace::create(),
             };
             let namespace = Arc::new(namespace.context("cannot create a network namespace")?);
-            let address = address(if name == CLIENTS { CLIENTS_NUMBER } else { port as u8 + 1 });
-            ports.push(plug(&hub, port, &namespace, address)?);
+            let number = if name == CLIENTS { CLIENTS_NUMBER } else { port as u8 + 1 };
+            let address = Address::from(address(number));
+            ports.push(plug(&hub, port, &namespace, &address)?);
             ends.insert(name.clone(), End { port, address, namespace });
         }
         if relayed.is_some() {
             for node in nodes {
                 let namespace = Namespace::create().context("cannot create a network namespace")?;
-                let address = ends[node].address;
+                let address = ends[node].address.clone();
                 let namespace = Arc::new(namespace);
-                ports.push(plug(&hub, ports.len(), &namespace, address)?);
+                ports.push(plug(&hub, ports.len(), &namespace, &address)?);
                 names.push(format!("{node} relay"));
                 proxies.insert(node.clone(), Proxy { address, namespace });
             }
@@ -149,8 +151,8 @@ impl Switch {
             let inward = (ends[CLIENTS].port, ends[node].port);
             gates.insert(node.clone(), Arc::new(Gates::new(fabric.clone(), inward)));
         }
-        let hosts = nodes.iter().map(|node| (node.clone(), ends[node].address));
-        let names = Arc::new(Names::new(hosts, ends[CLIENTS].address));
+        let hosts = nodes.iter().map(|node| (node.clone(), ends[node].address.clone()));
+        let names = Arc::new(Names::new(hosts, ends[CLIENTS].address.get()));
         let switch = Self {
             ends,
             fabric,
@@ -162,6 +164,7 @@ impl Switch {
             relay: None,
             names,
             name_servers: Mutex::default(),
+            latest_address: address(CLIENTS_NUMBER).into(),
         };
         let serving = switch.ends.keys().try_for_each(|end| switch.serve_names(end));
         serving.context("cannot start the name server of the run")?;
@@ -190,7 +193,23 @@ impl Switch {
 
     /// Returns the address of a node or of the clients.
     pub fn address(&self, end: &str) -> Ipv4Addr {
-        self.ends[end].address
+        self.ends[end].address.get()
+    }
+
+    /// Returns the address of a node in a form that follows its changes.
+    pub fn current_address(&self, node: &str) -> Address {
+        self.ends[node].address.clone()
+    }
+
+    /// Gives a node that is down a new address, and returns it. Nothing responds at the old one,
+    /// and its names do not resolve until [`Names::publish`]. Blocks for some milliseconds.
+    pub fn change_address(&self, node: &str) -> io::Result<Ipv4Addr> {
+        let used = Vec::from_iter(self.ends.values().map(|end| end.address.get()));
+        let new = address::next_free(self.latest_address.get(), &used);
+        self.latest_address.set(new);
+        self.names.withdraw(node);
+        self.renew(node, new)?;
+        Ok(new)
     }
 
     /// Returns the network namespace of a node or of the clients.
@@ -239,6 +258,20 @@ impl Switch {
 
     pub(crate) fn gates(&self, node: &str) -> Arc<Gates> {
         self.gates[node].clone()
+    }
+
+    /// Moves a node into a new namespace with this address. Its proxy has the node's ends of
+    /// relayed connections, so it moves too.
+    fn renew(&self, node: &str, address: Ipv4Addr) -> io::Result<()> {
+        let end = &self.ends[node];
+        cabling::renew(&end.namespace, address)?;
+        if let Some(proxy) = self.proxies.get(node) {
+            cabling::renew(&proxy.namespace, address)?;
+        }
+        // This comes last, so that what the node sent before has been forwarded as its own.
+        end.address.set(address);
+        self.relay.iter().try_for_each(|relay| relay.listen(node))?;
+        self.serve_names(node)
     }
 
     /// Starts a name server in the namespace that an end has now, and stops its previous one.
@@ -297,13 +330,8 @@ impl Links for Switch {
         self.change(|| ports.for_each(|port| port.power_off(self.fabric.clients())));
     }
 
-    /// The proxy has the node's ends of relayed connections, so it forgets them, too.
     fn forget_connections(&self, node: &str) -> io::Result<()> {
-        cabling::renew(&self.ends[node].namespace, self.address(node))?;
-        self.serve_names(node)?;
-        let Some(Proxy { namespace, address }) = self.proxies.get(node) else { return Ok(()) };
-        cabling::renew(namespace, *address)?;
-        self.relay.iter().try_for_each(|relay| relay.listen(node))
+        self.renew(node, self.address(node))
     }
 
     fn power_on(&self, node: &str) {
@@ -319,10 +347,10 @@ impl Links for Switch {
     fn probe(&self) {
         for from in self.ends.values() {
             // A probe that cannot be sent shows as a silent link.
-            let bind = || UdpSocket::bind((from.address, 0));
+            let bind = || UdpSocket::bind((from.address.get(), 0));
             let Ok(socket) = from.namespace.within(bind) else { continue };
             for to in self.ends.values().filter(|to| to.port != from.port) {
-                let _ = socket.send_to(&[], (to.address, DISCARD));
+                let _ = socket.send_to(&[], (to.address.get(), DISCARD));
             }
         }
     }
@@ -364,22 +392,16 @@ fn plug(
     hub: &Namespace,
     port: usize,
     namespace: &Namespace,
-    address: Ipv4Addr,
+    address: &Address,
 ) -> anyhow::Result<Port> {
-    let socket = cabling::connect(hub, namespace, &port_name(port), address);
-    let port = socket.and_then(|socket| Port::new(socket, address));
+    let socket = cabling::connect(hub, namespace, &port_name(port), address.get());
+    let port = socket.and_then(|socket| Port::new(socket, address.clone()));
     port.with_context(|| format!("cannot connect {address} to the switch"))
 }
 
 /// Returns the name of an interface at the switch.
 fn port_name(port: usize) -> String {
     format!("port{port}")
-}
-
-/// Returns an address of the network by its last number.
-fn address(number: u8) -> Ipv4Addr {
-    let [first, second, third] = NETWORK;
-    Ipv4Addr::new(first, second, third, number)
 }
 
 impl Drop for Switch {

@@ -10,6 +10,7 @@ use netns::PacketSocket;
 use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
 use rustix::fd::{AsFd, OwnedFd};
 
+use super::Address;
 use super::cabling::link_layer_address;
 use super::frame::Packets;
 
@@ -21,7 +22,7 @@ pub(super) const FRAME_BYTES_MAX: usize = 66 * 1024;
 pub(super) struct Port {
     socket: PacketSocket,
     /// The address at the other end of the cable.
-    pub(super) address: Ipv4Addr,
+    address: Address,
     /// Wakes the thread of the port.
     wake: OwnedFd,
     /// Present while the other end has no power. The lock covers the receiving of a frame, so that
@@ -38,14 +39,19 @@ struct Outage {
 }
 
 impl Port {
-    pub(super) fn new(socket: PacketSocket, address: Ipv4Addr) -> io::Result<Self> {
+    pub(super) fn new(socket: PacketSocket, address: Address) -> io::Result<Self> {
         let wake = eventfd(0, EventfdFlags::CLOEXEC)?;
         Ok(Self { socket, address, wake, outage: Mutex::default() })
     }
 
+    /// Returns the address at the other end of the cable.
+    pub(super) fn address(&self) -> Ipv4Addr {
+        self.address.get()
+    }
+
     /// Whether the other end has this link-layer address.
     pub(super) fn has(&self, address: &[u8]) -> bool {
-        link_layer_address(self.address) == address
+        link_layer_address(self.address()) == address
     }
 
     /// Sends a frame. Returns false if it is lost.
@@ -85,7 +91,7 @@ impl Port {
 
     /// Silences the other end.
     pub(super) fn power_off(&self, clients: &Self) {
-        self.outage().get_or_insert(Outage { clients: clients.address, resets: BTreeMap::new() });
+        self.outage().get_or_insert(Outage { clients: clients.address(), resets: BTreeMap::new() });
     }
 
     /// Lets the other end send again, and resets the connections that the clients had to it. The

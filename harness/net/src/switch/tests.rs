@@ -6,6 +6,7 @@
 //! No test depends on the speed of the machine. Tests wait for expected packets. To show that a
 //! packet was lost, they send another one after it.
 
+mod addresses;
 mod connections;
 mod packets;
 mod power;

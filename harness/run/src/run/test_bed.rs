@@ -446,7 +446,10 @@ fn readable_switch(
     let may_be_requested = workload.prepares_for("members") || workload.prepares_for("replace");
     let reading = Reading {
         protocol,
-        nodes: voters.into_iter().map(|name| (switch.address(&name), name)).collect(),
+        nodes: voters
+            .into_iter()
+            .map(|name| (name.clone(), switch.current_address(&name)))
+            .collect(),
         has_fixed_members: !faults.any(changes_members) && !may_be_requested,
         directory: directory.file("wire"),
         recorder: recorder.clone(),

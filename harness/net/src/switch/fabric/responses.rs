@@ -52,8 +52,8 @@ impl Fabric {
         let mut forged = Vec::new();
         let result = call(&mut interceptor, &mut forged);
         for (link, tcp) in forged {
-            let frame =
-                tcp.frame([link.0, link.1].map(|end| link_layer_address(self.ports[end].address)));
+            let frame = tcp
+                .frame([link.0, link.1].map(|end| link_layer_address(self.ports[end].address())));
             let Some(packets) = Packets::read(&frame) else { continue };
             self.decide(link, &packets, &mut Vec::new(), &mut Vec::new());
             // Its thread sends what the link delays.

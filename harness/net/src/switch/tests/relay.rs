@@ -1,6 +1,5 @@
 //! The relay that affects single messages, with sockets of nodes on both sides of it.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use faultline_base::recorder::Recorder;
@@ -36,8 +35,8 @@ impl RelayedPair {
         let recorder = Arc::new(Recorder::create(&file("history.jsonl")).unwrap());
         let journal = Journal::create(&file("messages.jsonl"), recorder.clone()).unwrap();
         let messages = Arc::new(MessageLinks::new(&names, 1, journal));
-        let nodes: HashMap<_, _> =
-            names.into_iter().map(|name| (switch.address(&name), name)).collect();
+        let nodes =
+            names.into_iter().map(|name| (name.clone(), switch.current_address(&name))).collect();
         let reading =
             Reading { protocol, nodes, has_fixed_members: true, directory: file("wire"), recorder };
         switch.read(reading, messages.clone()).unwrap();

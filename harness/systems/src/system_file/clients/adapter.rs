@@ -51,6 +51,8 @@ pub(super) struct AdapterClient {
     open: BTreeMap<String, Adapter>,
     /// Adapters that have not responded to `init` yet. One that starts slowly outlasts an attempt.
     starting: BTreeMap<String, AbortOnDropHandle<Result<Adapter, String>>>,
+    /// The addresses that the latest adapter to each node got.
+    addresses: BTreeMap<String, Vec<String>>,
     /// When the latest adapter was ready.
     last_start: Instant,
     /// The shortest time that an adapter took to start. Others may have waited for their node.
@@ -68,6 +70,7 @@ impl AdapterClient {
             context: context.clone(),
             open: BTreeMap::new(),
             starting: BTreeMap::new(),
+            addresses: BTreeMap::new(),
             last_start: Instant::now(),
             start_time: START_LIMIT,
             is_served: false,
@@ -140,8 +143,21 @@ impl AdapterClient {
         }
     }
 
+    /// Ends the adapter to a node if an address that it got has changed, even while it starts.
+    fn follow_addresses(&mut self, node: &str) {
+        let scopes = self.context.scopes.iter();
+        let reached = scopes.filter(|(name, _)| self.spec.all_nodes || *name == node);
+        let current = Vec::from_iter(reached.flat_map(|(_, scope)| NODE_ADDRESS.render(scope)));
+        if self.addresses.get(node) != Some(&current) {
+            self.addresses.insert(node.into(), current);
+            self.open.remove(node);
+            self.starting.remove(node);
+        }
+    }
+
     /// Takes the adapter to a node, and starts one if there is none.
     async fn take_adapter(&mut self, node: &str) -> Result<Adapter, String> {
+        self.follow_addresses(node);
         if let Some(adapter) = self.open.remove(node).filter(|adapter| !adapter.program.has_ended())
         {
             return Ok(adapter);

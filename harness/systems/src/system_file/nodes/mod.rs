@@ -94,6 +94,8 @@ impl Nodes {
         let mut own_scopes = BTreeMap::new();
         let mut values = BTreeMap::new();
         let kept = Kept::new(file.kept_names());
+        let address = |name: &String| Some((name.clone(), links.switch()?.current_address(name)));
+        let addresses = BTreeMap::from_iter(names.iter().filter_map(address));
         for name in &names {
             let versions = [system.version_of(name), system.next_version()];
             let [current, next] = versions.map(|version| file.revealed_values(system, version));
@@ -108,6 +110,7 @@ impl Nodes {
                     with_directories(&scope, &root, &here)
                 };
                 scope
+                    .with_addresses(&addresses)
                     .with("with", &versions[0])
                     .with_kept(&kept)
                     .with("here", &here)

@@ -74,10 +74,15 @@ impl Sampler {
     }
 }
 
-/// Returns the values of `peer` for the samples of a node.
-pub(super) fn peers(file: &SystemFile, context: &ClientContext, node: &str) -> Vec<Value> {
+/// Returns the scopes of the nodes that are `peer` in the samples of a node.
+pub(super) fn peers(file: &SystemFile, context: &ClientContext, node: &str) -> Vec<Scope> {
     let peers = context.scopes.iter().filter(|(peer, _)| *peer != node && file.may_lead(peer));
-    peers.filter_map(|(_, scope)| scope.value("node")).collect()
+    peers.map(|(_, scope)| scope.clone()).collect()
+}
+
+/// Returns the values of `peer`, with the addresses that the nodes have now.
+pub(super) fn described(peers: &[Scope]) -> Vec<Value> {
+    peers.iter().filter_map(|scope| scope.value("node")).collect()
 }
 
 impl Shared {
@@ -87,7 +92,7 @@ impl Shared {
         self: Arc<Self>,
         node: String,
         scope: Scope,
-        peers: Vec<Value>,
+        peers: Vec<Scope>,
         mut requester: Requester,
         mut log: StatusLog,
     ) {
@@ -107,7 +112,7 @@ impl Shared {
                     Ok(scope) => {
                         log.responded(&scope);
                         let node = &node;
-                        let peers = &peers;
+                        let peers = &described(&peers);
                         let time = self.recorder.now().as_nanos() as u64;
                         self.observe(&Response { node, incarnation, time, scope, peers });
                     }

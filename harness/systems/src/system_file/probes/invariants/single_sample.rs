@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::sampler::peers;
+use super::sampler::{described, peers};
 use super::tracker::{Response, Tracker};
 use crate::system_file::clients::ClientContext;
 use crate::system_file::file::SystemFile;
@@ -30,7 +30,7 @@ pub(crate) async fn try_sample(
     let mut requester = Requester::new(context.launcher.clone());
     let limit = default_timeout(&status.request);
     let response = requester.ask(&status.request, &context.scopes[node], limit).await;
-    let peers = &peers(file, context, node);
+    let peers = &described(&peers(file, context, node));
     let response = response.map(|scope| Response { node, incarnation: 1, time: 0, scope, peers });
 
     let mut results = Vec::new();

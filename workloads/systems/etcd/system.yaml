@@ -24,12 +24,12 @@ node:
     - "--name={{ node.name }}"
     - "--data-dir={{ node.data }}"
     - "--listen-peer-urls=http://{{ node.address }}:2380"
-    - "--initial-advertise-peer-urls=http://{{ node.address }}:2380"
+    - "--initial-advertise-peer-urls=http://{{ node.host }}:2380"
     - "--listen-client-urls=http://{{ node.address }}:2379"
     - "--advertise-client-urls=http://{{ node.address }}:2379"
     - "--initial-cluster-token={{ run }}"
     - >-
-      --initial-cluster={% for each in nodes %}{{ each.name }}=http://{{ each.address }}:2380{{
+      --initial-cluster={% for each in nodes %}{{ each.name }}=http://{{ each.host }}:2380{{
       '' if loop.last else ',' }}{% endfor %}
     - "--initial-cluster-state={{ 'existing' if node.joins else 'new' }}"
     - "--logger=zap"
@@ -50,11 +50,11 @@ node:
       name: {{ node.name }}
       data-dir: {{ node.data | tojson }}
       listen-peer-urls: http://{{ node.address }}:2380
-      initial-advertise-peer-urls: http://{{ node.address }}:2380
+      initial-advertise-peer-urls: http://{{ node.host }}:2380
       listen-client-urls: http://{{ node.address }}:2379
       advertise-client-urls: http://{{ node.address }}:2379
       initial-cluster-token: "{{ run }}"
-      initial-cluster: {% for each in nodes %}{{ each.name }}=http://{{ each.address }}:2380{{
+      initial-cluster: {% for each in nodes %}{{ each.name }}=http://{{ each.host }}:2380{{
         '' if loop.last else ',' }}{% endfor %}
 
       initial-cluster-state: {{ 'existing' if node.joins else 'new' }}
@@ -76,23 +76,23 @@ digest:
   http: { url: "http://{{ node.address }}:2380/members/hashkv", json: { revision: 0 } }
   value: body.hash ~ " at revision " ~ body.header.revision
 
-# A member is found by its address, because it has no name until it has started. Before 3.5 the
+# A member is found by its peer URL, because it has no name until it has started. Before 3.5 the
 # list may be stale, so a member with a name is the removed one, not the one being added.
 members:
   list:
     http: { method: POST, url: "http://{{ node.address }}:2379/v3/cluster/member/list", json: {} }
     voter: >-
-      ["http://" ~ member.address ~ ":2380"]
+      ["http://" ~ member.host ~ ":2380"]
       in body.members | rejectattr("isLearner") | map(attribute="peerURLs")
     learner: >-
-      ["http://" ~ member.address ~ ":2380"] in body.members | map(attribute="peerURLs")
+      ["http://" ~ member.host ~ ":2380"] in body.members | map(attribute="peerURLs")
   id:
     http:
       method: POST
       url: "http://{{ node.address }}:2379/v3/cluster/member/list"
       json: { linearizable: true }
     value: >-
-      body.members | selectattr("peerURLs", "eq", ["http://" ~ member.address ~ ":2380"])
+      body.members | selectattr("peerURLs", "eq", ["http://" ~ member.host ~ ":2380"])
       | rejectattr("name", "defined" if member.joins else "none")
       | map(attribute="ID") | first | default(none)
   remove:
@@ -102,7 +102,7 @@ members:
     http:
       method: POST
       url: "http://{{ node.address }}:2379/v3/cluster/member/add"
-      json: { peerURLs: ["http://{{ member.address }}:2380"], isLearner: true }
+      json: { peerURLs: ["http://{{ member.host }}:2380"], isLearner: true }
     when: status == 200
   promote:
     http: { method: POST, url: "http://{{ node.address }}:2379/v3/cluster/member/promote", json: { ID: "{{ id }}" } }

@@ -22,7 +22,7 @@ node:
     - --http_port=8222
     - --cluster_name=trial
     - "--cluster=nats://{{ node.address }}:6222"
-    - "--routes=nats://{{ nodes | map(attribute='address') | join(':6222,nats://') }}:6222"
+    - "--routes=nats://{{ nodes | map(attribute='host') | join(':6222,nats://') }}:6222"
     - "--config={{ node.files }}/nats.conf"
   files:
     nats.conf: |

@@ -96,10 +96,10 @@ node:
         - "--listen-client-urls=http://{{ node.address }}:2379"
         - "--advertise-client-urls=http://{{ node.address }}:2379"
         - "--listen-peer-urls=http://{{ node.address }}:2380"
-        - "--initial-advertise-peer-urls=http://{{ node.address }}:2380"
+        - "--initial-advertise-peer-urls=http://{{ node.host }}:2380"
         - >-
           --initial-cluster={% for each in nodes %}{{ '' if loop.first else ',' }}{{ each.name
-          }}=http://{{ each.address }}:2380{% endfor %}
+          }}=http://{{ each.host }}:2380{% endfor %}
         - --heartbeat-interval=50
         - --election-timeout=500
   user: postgres   # PostgreSQL refuses to run as root

@@ -38,7 +38,7 @@ node:
       admin.enableServer=false
       4lw.commands.whitelist=srvr
       {% for each in nodes %}
-      server.{{ each.number }}={{ each.address }}:2888:3888
+      server.{{ each.number }}={{ each.host }}:2888:3888
       {% endfor %}
   initialize: [[cp, "{{ node.files }}/myid", "{{ node.data }}/myid"]]
 

@@ -49,6 +49,7 @@ pub(crate) fn nodes(layout: &Layout, address: impl Fn(&str) -> Option<String>) -
     let describe = |(number, name): (usize, &String)| {
         let mut node =
             json!({ "name": name, "number": number, "address": address(name), "generation": 0 });
+        node["host"] = node["address"].clone();
         for role in &layout.roles {
             if let Some(index) = role.nodes.iter().position(|known| known == name) {
                 node["role"] = json!(role.name);

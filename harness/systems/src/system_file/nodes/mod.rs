@@ -451,11 +451,14 @@ fn scope_seen_by(
     observer: &str,
 ) -> Scope {
     let layout = system.layout();
-    let all: Vec<_> = if file.is_existing_cluster() {
+    let mut all: Vec<_> = if file.is_existing_cluster() {
         (1..).zip(&file.nodes).map(|(number, node)| node.described(number)).collect()
     } else {
         topology::nodes(&layout, |node| Some(links.address_seen_by(observer, node)?.to_string()))
     };
+    if links.names().is_some() {
+        all.iter_mut().for_each(|node| node["host"] = node["name"].clone());
+    }
     let own = all.iter().position(|node| node["name"] == name);
     topology::scope_among(&all, own.expect("the node belongs to the cluster"), &layout)
 }

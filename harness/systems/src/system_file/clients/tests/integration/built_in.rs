@@ -124,6 +124,7 @@ pub(super) fn scopes(
     let node = |(files, number): (PathBuf, usize)| {
         json!({
             "name": format!("n{number}"), "number": number, "address": own_address(),
+            "host": own_address(),
             "data": files.join("data"), "files": files, "incarnation": 1, "joins": false,
         })
     };

@@ -29,6 +29,7 @@ mod members;
 mod merged_logs;
 mod names;
 mod network_faults;
+mod new_addresses;
 mod nights;
 mod nodes;
 mod objects;

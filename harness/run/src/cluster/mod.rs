@@ -4,6 +4,7 @@
 //! A `Cluster` has one owner at a time: the fault injector while faults run, the run before and
 //! after. So no two things are done to a node at once.
 
+mod address;
 mod clock;
 mod clocks;
 mod control;

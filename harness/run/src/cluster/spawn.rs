@@ -17,6 +17,7 @@ impl Cluster {
     pub(super) async fn spawn(&mut self, name: &str, incarnation: u64) -> anyhow::Result<Process> {
         self.await_last_processes(name).await?;
         self.links.power_on(name); // Commands of `before_start` may need peers.
+        self.publish_names(name);
         let memory = self.prepare_memory(name);
         let Node { upgraded, .. } = self.nodes[name];
         let bootstrap = self.bootstrap.as_deref();

@@ -321,7 +321,10 @@ impl FaultInjector {
 
         self.note_conditions();
         let context = InjectionContext { system: &mut self.system, planned, roles: &roles };
-        let injection = fault.inject(context).await;
+        let mut injection = fault.inject(context).await;
+        if planned.fault.gives_new_address() {
+            injection = injection.map(|it| it.with_addresses(self.network()));
+        }
         let follows_leader = planned.fault.follows_leader();
         self.began(starting, injection);
 
@@ -497,6 +500,10 @@ impl FaultInjector {
             is_cut_short: ending.is_requested && !is_requested,
             healed: ending.healed,
         };
+        if planned.fault.gives_new_address() {
+            // The nodes start one by one here, but together under Docker or Kubernetes.
+            damage.down.iter().for_each(|node| self.system.cluster.publish_names(node));
+        }
         if injected.must_ask(self.system.cluster.is_over()) {
             self.under_way.insert(planned.id.clone(), damage);
             self.end_by_operator(planned, ended, injected);
@@ -537,7 +544,10 @@ impl FaultInjector {
     }
 
     /// Records the end of a fault, with the evidence that the check `faults-effective` reads.
-    fn ended(&mut self, planned: &PlannedFault, ended: Ended, effect: Effect) {
+    fn ended(&mut self, planned: &PlannedFault, ended: Ended, mut effect: Effect) {
+        if planned.fault.gives_new_address() {
+            effect = effect.with_addresses(self.network());
+        }
         self.under_way.remove(&planned.id);
         self.schedule_log.ended(planned, ended.progress);
         for line in effect.evidence.read().nodes().filter(|it| it.did_not_start().is_some()) {

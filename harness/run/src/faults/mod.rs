@@ -15,6 +15,7 @@
 //!    resolves the target to nodes, and changes the links or signals the processes.
 //! 4. `occurrence` sends `Command::End`. `injector` heals the fault, and records its effect.
 
+mod addresses;
 mod by_command;
 mod chain;
 mod command;

@@ -42,6 +42,7 @@ impl Inject for Kill {
         for name in &names {
             nodes.push((name.clone(), cluster.kill(name).await?));
         }
+        cluster.set_addresses(&names, self.address).await;
 
         let action = format!("kill {}", roles.describe_all(&names));
         Ok(stopped(action, StoppedNodes { how: EndedBy::Kill, nodes, succession: None }))
@@ -58,6 +59,7 @@ impl Inject for Terminate {
         for name in &names {
             nodes.push((name.clone(), cluster.terminate(name).await?));
         }
+        cluster.set_addresses(&names, self.address).await;
 
         // A leader that shuts down in order may hand over, so note who leads next.
         let terminated = roles.leader.clone().filter(|leader| names.contains(&leader.node));

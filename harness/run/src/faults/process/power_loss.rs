@@ -42,6 +42,7 @@ impl Inject for PowerLoss {
             workload::TornWrite::Pages => TornWrite::Pages,
         });
         let nodes = cluster.lose_power(&names, torn, &mut |bound| random.below(bound)).await?;
+        cluster.set_addresses(&names, self.address).await;
 
         // Other nodes may keep data on a disk that has lost its power.
         for node in layout.nodes.iter().filter(|node| !names.contains(node)) {

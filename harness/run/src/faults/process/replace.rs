@@ -43,6 +43,7 @@ impl Inject for Replace {
         let [node] = names.as_slice() else { bail!("one node is meant") };
         cluster.ensure_up(&names)?;
         let ended = cluster.kill(node).await?;
+        cluster.set_addresses(&names, self.address).await;
         let aside = cluster.set_data_aside(node).map_err(|error| format!("{error:#}"));
 
         // The removal may take many seconds, so it runs in a task. The heal awaits it.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use checker::nemesis::NodeLine;
-use faultline_spec::workload::{EndedBy, Restart};
+use faultline_spec::workload::fault::{EndedBy, Restart, ReturnAddress};
 use tokio::time::Instant;
 
 use super::report::{Report, is_wanted, past};
@@ -16,6 +16,7 @@ use crate::faults::system::TestedSystem;
 /// Nodes that are being restarted.
 struct RestartedNodes {
     how: EndedBy,
+    address: ReturnAddress,
     every: Option<Duration>,
     /// When the next restart is due.
     next: Instant,
@@ -44,10 +45,9 @@ impl Inject for Restart {
         cluster.ensure_running(&names)?;
         let not_yet_restarted =
             |node: &String| Restarted { node: node.clone(), rounds: Vec::new(), skipped: 0 };
-        let how = self.how;
-        let every = self.every;
+        let Self { how, every, address, .. } = *self;
         let nodes = names.iter().map(not_yet_restarted).collect();
-        let mut restarting = RestartedNodes { how, every, next: Instant::now(), nodes };
+        let mut restarting = RestartedNodes { how, address, every, next: Instant::now(), nodes };
         restarting.round(cluster).await;
 
         let verb = match how {
@@ -77,6 +77,7 @@ impl RestartedNodes {
                 EndedBy::Terminate => cluster.terminate(node).await,
             };
             let Ok(ended) = ended else { continue };
+            cluster.set_addresses(std::slice::from_ref(node), self.address).await;
             let started = cluster.restart(node).await.map_err(|error| {
                 // The node gets another start, which may succeed.
                 cluster.report_failed_start(node, &error);

@@ -40,6 +40,7 @@ impl Inject for Upgrade {
         let mut nodes = Vec::new();
         for name in &names {
             let ended = cluster.terminate(name).await?;
+            cluster.set_addresses(std::slice::from_ref(name), self.address).await;
             cluster.set_upgraded(name, self.to == Version::Next);
             let started = cluster.restart(name).await.map(|(pid, incarnation)| Started {
                 pid,

@@ -35,6 +35,7 @@ impl Inject for Wipe {
             let aside = cluster.set_data_aside(name).map_err(|error| format!("{error:#}"));
             nodes.push(WipedNode { name: name.clone(), ended, aside });
         }
+        cluster.set_addresses(&names, self.address).await;
         let lines = nodes.iter().map(line).collect();
         let action = format!("wipe {}", roles.describe_all(&names));
         Ok(Injection::on_nodes(action, lines, WipedNodes { nodes }))

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultSpec;
+use super::{Errors, FaultSpec, ReturnAddress};
 use crate::workload::Target;
 
 /// Kills processes (SIGKILL).
@@ -16,6 +16,9 @@ pub struct Kill {
     /// in `ps -e`. Default: all processes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<String>,
+    /// The address with which the nodes return: `same` (default) or `new`.
+    #[serde(default, skip_serializing_if = "ReturnAddress::is_same")]
+    pub address: ReturnAddress,
 }
 
 impl FaultSpec for Kill {
@@ -23,5 +26,14 @@ impl FaultSpec for Kill {
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
+    }
+
+    fn address(&self) -> ReturnAddress {
+        self.address
+    }
+
+    fn validate(&self, errors: &mut Errors<'_>) {
+        let message = "only a whole node can get a new address: remove `process`";
+        errors.require(self.address.is_same() || self.process.is_none(), &["address"], message);
     }
 }

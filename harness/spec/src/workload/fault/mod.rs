@@ -19,6 +19,7 @@ use super::target::Target;
 use crate::capability::Capability;
 use crate::yaml;
 
+mod address;
 mod clock;
 mod connections;
 mod damage;
@@ -42,6 +43,7 @@ mod transfer;
 mod upgrade;
 mod wipe;
 
+pub use self::address::ReturnAddress;
 use self::errors::{Errors, ParameterError};
 
 /// The longest delay that a fault can add to a packet, a message or a file operation.
@@ -75,6 +77,11 @@ trait FaultSpec {
     /// Whether it moves with the leader while it is active.
     fn follows_leader(&self) -> bool {
         false
+    }
+
+    /// Returns the address with which the nodes that it stops return.
+    fn address(&self) -> ReturnAddress {
+        ReturnAddress::Same
     }
 
     /// Returns what the fault takes from the cluster, which the fault budget adds up.
@@ -215,6 +222,11 @@ macro_rules! faults {
             /// Whether it moves with the leader while it is active.
             pub fn follows_leader(&self) -> bool {
                 match self { $(Self::$fault(fault) => fault.follows_leader()),* }
+            }
+
+            /// Whether the nodes that it stops return with a new address.
+            pub fn gives_new_address(&self) -> bool {
+                match self { $(Self::$fault(fault) => !fault.address().is_same()),* }
             }
 
             /// Returns what the fault takes from the cluster.
@@ -406,6 +418,7 @@ mod tests {
             r#"{"replace":{"node":"follower"}}"#,
             r#"{"members":{"demote":"leader"}}"#,
             r#"{"members":{"replace":"follower","by":"n4"}}"#,
+            r#"{"kill":{"node":"all","address":"new"}}"#,
             r#"{"transfer":{"to":"n2"}}"#,
             r#"{"hook":{"name":"defragment","node":"any"}}"#,
             r#"{"damage":{"files":"*.wal","bitflip":3}}"#,

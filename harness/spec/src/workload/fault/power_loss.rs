@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultSpec;
+use super::{FaultSpec, ReturnAddress};
 use crate::capability::Capability;
 use crate::workload::Target;
 
@@ -17,6 +17,9 @@ pub struct PowerLoss {
     /// survives.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub torn: Option<Torn>,
+    /// The address with which the nodes return: `same` (default) or `new`.
+    #[serde(default, skip_serializing_if = "ReturnAddress::is_same")]
+    pub address: ReturnAddress,
 }
 
 /// A torn write: only some of its sectors survive, in any order.
@@ -57,5 +60,9 @@ impl FaultSpec for PowerLoss {
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
+    }
+
+    fn address(&self) -> ReturnAddress {
+        self.address
     }
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Errors, FaultSpec};
+use super::{Errors, FaultSpec, ReturnAddress};
 use crate::workload::Target;
 
 /// Replaces a broken machine as an operator does: its node is killed and removed from the cluster,
@@ -13,6 +13,9 @@ use crate::workload::Target;
 pub struct Replace {
     /// The node to replace.
     pub node: Target,
+    /// The address with which the node returns: `same` (default) or `new`.
+    #[serde(default, skip_serializing_if = "ReturnAddress::is_same")]
+    pub address: ReturnAddress,
 }
 
 impl FaultSpec for Replace {
@@ -20,6 +23,10 @@ impl FaultSpec for Replace {
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
+    }
+
+    fn address(&self) -> ReturnAddress {
+        self.address
     }
 
     fn validate(&self, errors: &mut Errors<'_>) {

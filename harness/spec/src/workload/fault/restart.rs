@@ -6,7 +6,7 @@ use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Errors, FaultSpec};
+use super::{Errors, FaultSpec, ReturnAddress};
 use crate::workload::{Target, units};
 
 /// Stops processes and restarts them immediately.
@@ -21,6 +21,9 @@ pub struct Restart {
     /// The time between two restarts. If left out, the processes restart only once.
     #[serde(default, with = "units::SomeDurationText", skip_serializing_if = "Option::is_none")]
     pub every: Option<Duration>,
+    /// The address with which the nodes return: `same` (default) or `new`.
+    #[serde(default, skip_serializing_if = "ReturnAddress::is_same")]
+    pub address: ReturnAddress,
 }
 
 /// How to end a process.
@@ -50,6 +53,10 @@ impl FaultSpec for Restart {
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
+    }
+
+    fn address(&self) -> ReturnAddress {
+        self.address
     }
 
     fn vary(&mut self, random: &mut Random) {

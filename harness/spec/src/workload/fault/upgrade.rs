@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultSpec;
+use super::{FaultSpec, ReturnAddress};
 use crate::workload::Target;
 
 /// Terminates processes and restarts them with another binary.
@@ -14,6 +14,9 @@ pub struct Upgrade {
     pub node: Target,
     /// The binary to restart with: `next` or `original`.
     pub to: Version,
+    /// The address with which the nodes return: `same` (default) or `new`.
+    #[serde(default, skip_serializing_if = "ReturnAddress::is_same")]
+    pub address: ReturnAddress,
 }
 
 /// A binary that the command line names.
@@ -29,5 +32,9 @@ pub enum Version {
 impl FaultSpec for Upgrade {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
+    }
+
+    fn address(&self) -> ReturnAddress {
+        self.address
     }
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultSpec;
+use super::{FaultSpec, ReturnAddress};
 use crate::workload::Target;
 
 /// Kills processes and restarts them with an empty disk.
@@ -12,6 +12,9 @@ use crate::workload::Target;
 pub struct Wipe {
     /// The nodes to wipe.
     pub node: Target,
+    /// The address with which the nodes return: `same` (default) or `new`.
+    #[serde(default, skip_serializing_if = "ReturnAddress::is_same")]
+    pub address: ReturnAddress,
 }
 
 impl FaultSpec for Wipe {
@@ -19,5 +22,9 @@ impl FaultSpec for Wipe {
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
+    }
+
+    fn address(&self) -> ReturnAddress {
+        self.address
     }
 }

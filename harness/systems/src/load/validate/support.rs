@@ -42,6 +42,11 @@ impl<'a> Platform<'a> {
 /// The support matrix: returns why a platform cannot have a fault. It names every fault, so that a
 /// new one does not compile until it has a row.
 fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) -> Option<String> {
+    if fault.gives_new_address()
+        && let Some(message) = with_fixed_addresses(platform, system.links)
+    {
+        return Some(format!("`address: new` {message}"));
+    }
     let message = match (fault, platform) {
         (_, Reference | Simulation | Maelstrom | Existing(_)) if fault.process().is_some() => {
             "`process` needs nodes that Faultline starts from a system file"
@@ -252,6 +257,21 @@ fn without_tcp(platform: Platform<'_>, links: Option<LinkKind>) -> Option<&'stat
         (Custom(_), Some(LinkKind::Proxy | LinkKind::Loopback)) => {
             "with `links: proxy` or `loopback`, Faultline cannot act on single connections or \
              requests: that needs the switch (`faultline doctor` shows how to enable it)"
+        }
+        (Custom(_), _) => return None,
+    })
+}
+
+/// Returns why the nodes of a platform cannot get new addresses, if so.
+fn with_fixed_addresses(platform: Platform<'_>, links: Option<LinkKind>) -> Option<&'static str> {
+    Some(match (platform, links) {
+        (Reference | Simulation, _) => {
+            "needs a system file: the reference node knows its peers only by address"
+        }
+        (Maelstrom, _) => "needs a system file: Maelstrom programs have no addresses",
+        (Existing(_), _) => "needs nodes that Faultline starts, not an existing cluster",
+        (Custom(_), Some(LinkKind::Proxy | LinkKind::Loopback)) => {
+            "needs the switch, not `links: proxy` or `loopback` (see `faultline doctor`)"
         }
         (Custom(_), _) => return None,
     })

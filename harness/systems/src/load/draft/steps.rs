@@ -21,7 +21,8 @@ const OF_STORAGE: &[&str] = &["survives-slow-disk", "survives-crash", "survives-
 /// It comes last, because the reference node cannot add again what it has removed.
 pub(super) const OF_MEMBERS: &str = "survives-member-changes";
 /// Only the team of a system knows whether it promises these.
-pub(super) const OF_DEPLOYMENT: &[&str] = &["survives-upgrade", "survives-rollback"];
+pub(super) const OF_DEPLOYMENT: &[&str] =
+    &["survives-upgrade", "survives-rollback", "survives-new-addresses"];
 
 /// What kind of cluster a workload tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

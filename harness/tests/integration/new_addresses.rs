@@ -1,5 +1,9 @@
 //! Nodes that return with a new address.
 
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+
+use serde_json::Value;
 use test_support::{Place, can_lose_power, check, has_namespaces, installed};
 
 /// Serves only while it hears a peer. It looks its peers up `once` and stores them, or `always`.
@@ -134,6 +138,26 @@ fn name_is_gone_while_the_node_is_down_and_then_has_the_new_address() {
         faultline status --json | grep 10.77.0.101";
     let words = ["with", "system.yaml", "--prepare-for", "none", "--", "sh", "-ec", test];
     check(&place, &words, 0, &["n1 has the new address 10.77.0.101"]);
+}
+
+#[test]
+fn published_port_follows_the_node() {
+    let Some(place) = place() else { return };
+    let up = place.output(&["up", "system.yaml", "--publish", "8000", "--json"]);
+    let up: Value = serde_json::from_slice(&up.stdout).unwrap();
+    let run = up["run"].as_str().unwrap();
+    check(&place, &["fault", "--run", run, KILL], 0, &[]);
+    check(&place, &["heal", "--run", run], 0, &[]);
+
+    let port = up["nodes"][0]["ports"]["8000"].as_str().unwrap();
+    place.wait_until("the node responds", || responds(port).is_ok());
+    place.output(&["down", "--run", run]);
+}
+
+fn responds(address: &str) -> io::Result<()> {
+    let mut stream = TcpStream::connect(address)?;
+    stream.write_all(b"POST / HTTP/1.0\r\n\r\n")?;
+    stream.read_exact(&mut [0])
 }
 
 #[test]

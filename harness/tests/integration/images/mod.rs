@@ -51,6 +51,21 @@ fn image_runs_as_its_configuration_says() {
 }
 
 #[test]
+fn image_finds_its_new_address_in_dns_and_in_its_hosts_file() {
+    if !installed("busybox") {
+        return;
+    }
+    let place = Place::new();
+    let script = "nslookup db.local; cat /etc/hosts; echo up; sleep 99";
+    build(&place, "app.tar", &[], "", json!({ "Cmd": ["sh", "-c", script] }));
+    system(&place, "image: 'docker-archive:app.tar', aliases: [db.local]", "ready: { log: up }");
+    let kill = "faults: [{ at: 500ms, for: 100ms, kill: { node: n1, address: new } }]";
+    place.run(&format!("{WORKLOAD}{kill}"), 0, &[]);
+    let log = place.read("runs/latest/logs/n1.2.log");
+    assert!(log.contains("Address: 10.77.0.101") && log.contains("10.77.0.101\tn1"), "{log}");
+}
+
+#[test]
 fn ordinary_user_runs_an_image_twice() {
     if !installed("busybox") || !is_root() {
         return;

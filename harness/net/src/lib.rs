@@ -11,15 +11,13 @@
 //!   the harness reads and writes (`faultline_systems::maelstrom`).
 //!
 //! `messages` has what concerns single messages instead of packets, whoever carries them.
-//! `protocols` reads what nodes say to each other through the switch, and `names` serves their
-//! host names.
+//! `protocols` reads what nodes say to each other through the switch.
 
 mod direct;
 mod engine;
 pub mod http;
 mod mesh;
 mod messages;
-mod names;
 mod packets;
 mod protocols;
 mod published;
@@ -44,14 +42,13 @@ pub use mesh::Mesh;
 pub use messages::{
     Details, Journal, Message, MessageCounters, MessageLinks, MessageWatch, Occurrence,
 };
-pub use names::{NAME_SERVER, Names, connect};
 pub use packets::{LinkName, PacketRelays};
 pub use protocols::Reading;
 pub use published::{Destination, PublishedPort};
 pub use streams::StreamRelays;
 pub use switch::{
-    Address, Break, Bridge, Connection, Exchange, REQUEST_BYTES_MAX, Replacement, Selector, Switch,
-    Tap, Turn, enter_network_namespace, try_switch,
+    Address, Break, Bridge, Connection, Exchange, NAME_SERVER, Names, REQUEST_BYTES_MAX,
+    Replacement, Selector, Switch, Tap, Turn, connect, enter_network_namespace, try_switch,
 };
 
 /// The links of a run. They close when this is dropped.

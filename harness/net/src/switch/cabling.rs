@@ -41,7 +41,7 @@ pub fn enter_network_namespace() -> io::Result<()> {
 }
 
 /// Whether this thread is in a network namespace of the harness, and not in that of the machine.
-pub(crate) fn is_private() -> io::Result<bool> {
+pub(super) fn is_private() -> io::Result<bool> {
     let current = Namespace::current()?.id()?;
     Ok(MACHINE.get().is_some_and(|machine| *machine != current))
 }

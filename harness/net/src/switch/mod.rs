@@ -4,7 +4,7 @@
 //! Each namespace has one interface, with a virtual cable to a port of the switch. The switch
 //! receives whole Ethernet frames there, and forwards them by their link-layer address, whatever
 //! their protocol. The engine decides about every packet in them, except for ARP between the
-//! addresses of the run.
+//! addresses of the run. `names` serves their host names.
 //!
 //! Nothing has a name or a mount. Namespaces, interfaces and cables vanish with the harness,
 //! however it ends.
@@ -19,6 +19,7 @@ mod frame;
 mod gates;
 mod host;
 mod idle;
+mod names;
 mod outbox;
 mod port;
 mod probe;
@@ -45,18 +46,18 @@ pub use self::address::Address;
 use self::address::{CLIENTS_NUMBER, address};
 pub use self::bridge::Bridge;
 pub use self::cabling::enter_network_namespace;
-pub(crate) use self::cabling::is_private;
 pub use self::connections::Break;
 use self::fabric::Fabric;
 pub(crate) use self::gates::{Gates, SocketKind};
 pub(crate) use self::host::bind_on_host;
+use self::names::NameServer;
+pub use self::names::{NAME_SERVER, Names, connect};
 use self::port::Port;
 pub use self::probe::try_switch;
 use self::relayed::RelayedPort;
 pub use self::responses::{Connection, REQUEST_BYTES_MAX, Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
 use super::engine::{Delay, Impairment, Rule, Tally};
-use super::names::{NameServer, Names};
 use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};
 use super::{LinkName, Links, MessageLinks, Reading};
 
@@ -105,7 +106,7 @@ impl Switch {
     /// nodes to this TCP port go through the relay, which [`Self::read`] starts.
     pub fn with_proxies(nodes: &[String], relayed: Option<u16>, seed: u64) -> anyhow::Result<Self> {
         ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
-        ensure!(is_private()?, "the switch must not touch the host's network");
+        ensure!(cabling::is_private()?, "the switch must not touch the host's network");
         let hub = Namespace::create().context("cannot create a network namespace")?;
 
         // Plug in the nodes and the clients, and then the proxies.

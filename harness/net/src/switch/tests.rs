@@ -377,7 +377,7 @@ fn started_programs_see_the_network_of_their_node_and_its_names() {
         let directory = tempfile::tempdir().unwrap();
         let before = std::fs::read_to_string("/etc/resolv.conf").ok();
         let ledger = Arc::new(Ledger::create(directory.path()).unwrap());
-        let spawner = Spawner::start(ledger, false, Some(*crate::NAME_SERVER.ip())).unwrap();
+        let spawner = Spawner::start(ledger, false, Some(*NAME_SERVER.ip())).unwrap();
         let seen = |node: Option<&str>| {
             let mut command = Command::new("sh");
             command.args(["-c", "getent hosts n2; cat /proc/net/fib_trie"]).stdout(Stdio::piped());

@@ -9,7 +9,7 @@ use tokio::net::{TcpStream, UdpSocket};
 
 use super::NAME_SERVER;
 use super::server::MESSAGE_BYTES_MAX;
-use crate::switch::is_private;
+use crate::switch::cabling::is_private;
 
 /// Connects to `host:port`. The names of the run come before those that the machine knows.
 pub async fn connect(address: &str) -> io::Result<TcpStream> {

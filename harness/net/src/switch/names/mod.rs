@@ -13,7 +13,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use self::client::connect;
 pub(crate) use self::server::NameServer;
-use crate::Address;
+use super::Address;
 
 /// Where Docker has its server too, so configurations that name it keep working.
 pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 11), 53);

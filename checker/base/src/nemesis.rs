@@ -103,7 +103,7 @@ fault_kinds! {
     Upgrade: "upgrade", "end-upgrade", [];
     Wipe: "wipe", "restart", [StopsNodes, LosesDurableData];
     Replace: "remove-member", "add-member", [LosesDurableData, ReplacesNodes, ChangesMembers];
-    Members: "change-members", "restore-members", [ReplacesNodes, ChangesMembers];
+    Members: "change-members", "restore-members", [ChangesMembers];
     Transfer: "transfer", "end-transfer", [];
     Hook: "hook", "end-hook", [];
     Damage: "damage-files", "restart", [LosesDurableData];

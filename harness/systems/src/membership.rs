@@ -34,6 +34,8 @@ struct State {
     joins: BTreeMap<String, u32>,
     /// Whether an operator has asked for any change.
     has_changed: bool,
+    /// Whether one was given up, so that it may or may not take effect.
+    has_given_up: bool,
 }
 
 impl Membership {
@@ -86,6 +88,10 @@ impl Membership {
         self.0.borrow().joins.get(node).copied().unwrap_or_default()
     }
 
+    pub fn has_given_up(&self) -> bool {
+        self.0.borrow().has_given_up
+    }
+
     pub fn closed_nodes(&self) -> ClosedNodes {
         let mut receiver = self.0.subscribe();
         receiver.mark_changed();
@@ -94,6 +100,10 @@ impl Membership {
 
     pub fn note_change(&self) {
         self.update(|state| state.has_changed = true);
+    }
+
+    pub fn give_up(&self) {
+        self.update(|state| state.has_given_up = true);
     }
 
     pub fn begin_join(&self, node: &str) {

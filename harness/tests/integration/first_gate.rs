@@ -232,5 +232,5 @@ fn new_writes_a_gate_without_leader_or_with_the_only_upgrade() {
         &(place.read("system.yaml") + "with: { a: 1 }\nversions: { two: { a: 2 } }"),
     );
     check(&place, &["new", "up.yaml", "--system=system.yaml", "--faults=upgrade"], 0, &[]);
-    assert!(place.read("up.yaml").contains("next: two"));
+    check(&place, &["plan", "up.yaml", "--seed=1"], 0, &["upgrade"]);
 }

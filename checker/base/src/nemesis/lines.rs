@@ -281,6 +281,7 @@ notes! {
     NodeDied: "node-died",
     NodeExited: "node-exited",
     NodeRestarted: "node-restarted",
+    NodeWiped: "node-wiped",
     NotReady: "not-ready",
     LogMatch: "log-match",
     CrashMessage: "crash-message",

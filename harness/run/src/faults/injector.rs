@@ -605,7 +605,7 @@ impl FaultInjector {
         }
     }
 
-    /// Waits for operator actions that are under way. Each gives up after some seconds.
+    /// Waits for operator actions that are under way. Each gives up in the end.
     async fn finish_operations(&mut self) {
         while let Some(operation) = self.operations.next().await {
             self.operation_ended(operation).await;

@@ -5,6 +5,7 @@
 
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use faultline_base::recorder::Line;
+use faultline_spec::workload::fault::ReturnAddress;
 use faultline_systems::Refusal;
 
 use super::injector::FaultInjector;
@@ -28,15 +29,15 @@ impl FaultInjector {
         if self.active.iter().any(|active| active.damage.down.contains(node)) {
             return Err(Refusal::NotNow(format!("another fault holds {node}")));
         }
-        if step == JoinStep::Wipe {
-            return self.wipe_for_join(node).await.map_err(declined);
+        if let JoinStep::Wipe(address) = step {
+            return self.wipe_for_join(node, address).await.map_err(declined);
         }
 
         self.start_joiner(node).await?;
         let cluster = &self.system.cluster;
         let is_ready = cluster.pid(node).is_ok() && !cluster.starting().is_unready(node);
         if is_ready || step == JoinStep::Launch {
-            return Ok(None);
+            return Ok(());
         }
         Err(Refusal::NotNow(match self.system.system.unready_response(Some(node)) {
             Some(response) if cluster.pid(node).is_ok() => format!("not ready: {response}"),
@@ -44,17 +45,23 @@ impl FaultInjector {
         }))
     }
 
-    async fn wipe_for_join(&mut self, node: &str) -> anyhow::Result<Option<String>> {
+    async fn wipe_for_join(&mut self, node: &str, address: ReturnAddress) -> anyhow::Result<()> {
         let layout = self.system.layout();
         let cluster = &mut self.system.cluster;
         if cluster.pid(node).is_ok() {
             cluster.kill(node).await?;
         }
-        let aside = cluster.has_data(node).then(|| cluster.set_data_aside(node)).transpose()?;
+        if cluster.has_data(node) {
+            let nodes = vec![NodeLine::new(node).aside(&cluster.set_data_aside(node)?)];
+            self.system
+                .recorder
+                .record(Line::note(Note::NodeWiped, FaultLine::default().nodes(nodes)));
+        }
+        cluster.set_addresses(&[node.into()], address).await;
         // An operator installs the version that the cluster has by now.
         cluster.set_upgraded(node, layout.members().iter().all(|it| cluster.is_upgraded(it)));
         self.system.membership.begin_join(node);
-        Ok(aside)
+        Ok(())
     }
 
     /// Starts a node that is down, unless its last start was only a moment ago.

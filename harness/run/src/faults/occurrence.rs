@@ -152,6 +152,10 @@ impl OccurrenceTask {
         occurrence: &Occurrence,
         wait: &RecoveryWait,
     ) -> Option<Duration> {
+        // Nobody knows then which faults leave a majority.
+        if self.events.membership.has_given_up() {
+            return None;
+        }
         let began = Instant::now();
         if !occurrence.after_start && !self.has_recovered(wait, self.recovery(wait)).await {
             return None;

@@ -12,15 +12,16 @@ use faultline_systems::{
 };
 use tokio::sync::watch;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 use super::members::Joins;
 use crate::observer::{Leader, Observer};
 
-/// How long the operator repeats a request. Other faults begin and end meanwhile.
+/// How long the operator repeats a transfer, or looks for the leader.
 const RETRY_LIMIT: Duration = Duration::from_secs(5);
-/// How long it repeats the request that changes members back. That one has to succeed, and other
-/// faults may keep the cluster without a leader for long.
-const UNDO_LIMIT: Duration = Duration::from_secs(20);
+/// How long it repeats a change of members. etcd, for one, adds no member while a node was seen to
+/// be away in the last five seconds, and an election of NATS alone takes up to nine.
+pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(30);
 /// How long to wait for one response: it comes when both steps of a change are committed.
 const RESPONSE_LIMIT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -36,6 +37,8 @@ pub(crate) struct OperatorActions {
     pub(super) joins: Joins,
     /// When a fault last began or ended.
     last_fault: watch::Sender<Instant>,
+    /// Is cancelled when the run must end soon.
+    stop: CancellationToken,
 }
 
 /// One action of the operator: requests to whoever leads, repeated until they are executed.
@@ -77,9 +80,10 @@ impl OperatorActions {
         recorder: Arc<Recorder>,
         membership: Membership,
         joins: Joins,
+        stop: CancellationToken,
     ) -> Self {
         let last_fault = watch::Sender::new(Instant::now());
-        Self { system, observer, recorder, membership, joins, last_fault }
+        Self { system, observer, recorder, membership, joins, last_fault, stop }
     }
 
     pub(super) fn note_fault(&self) {
@@ -89,7 +93,8 @@ impl OperatorActions {
     /// Begins to repeat a change of members. It goes on for as long as other faults come and go,
     /// because a change that is given up may still take effect.
     pub(super) fn retry(&self, limit: Duration) -> Retry {
-        Retry { last_fault: Some(self.last_fault.subscribe()), ..Retry::new(limit) }
+        let last_fault = Some(self.last_fault.subscribe());
+        Retry { last_fault, stop: self.stop.clone(), ..Retry::new(limit) }
     }
 
     /// Returns the commands that inject faults into an existing cluster.
@@ -118,7 +123,7 @@ impl OperatorActions {
 
     /// Changes members back.
     pub(super) async fn undo(&self, back: &Edit) -> anyhow::Result<Known> {
-        self.session()?.edit_within(back, UNDO_LIMIT).await
+        self.session()?.edit(back).await
     }
 
     /// Connects to the cluster.
@@ -150,15 +155,11 @@ impl Session {
 
     /// Changes the members. Returns them as they are then.
     pub(super) async fn edit(&mut self, edit: &Edit) -> anyhow::Result<Known> {
-        self.edit_within(edit, RETRY_LIMIT).await
-    }
-
-    async fn edit_within(&mut self, edit: &Edit, limit: Duration) -> anyhow::Result<Known> {
         if *edit == Edit::default() {
             return self.members().await;
         }
         self.actions.membership.note_change();
-        let retry = self.actions.retry(limit);
+        let retry = self.actions.retry(CHANGE_LIMIT);
         loop {
             match self.edit_once(edit).await {
                 Ok(members) => return Ok(members),
@@ -168,9 +169,7 @@ impl Session {
     }
 
     async fn edit_once(&mut self, edit: &Edit) -> Result<Known, Refusal> {
-        let leader = self.current_leader().await?;
-        let now = self.operator.members(&leader, RESPONSE_LIMIT).await;
-        let now = now.ok_or_else(|| Refusal::NotNow(format!("{leader} does not respond")))?;
+        let (leader, now) = self.leader_with_members().await?;
         self.operator.change_members(&leader, &edit.of(&now), RESPONSE_LIMIT).await
     }
 
@@ -182,14 +181,21 @@ impl Session {
 
     /// The members as the leader has them.
     pub(super) async fn members(&mut self) -> anyhow::Result<Known> {
-        let deadline = Instant::now() + RETRY_LIMIT;
+        let retry = self.actions.retry(CHANGE_LIMIT);
         loop {
-            let leader = self.leader().await?.node;
-            // A leader that was just killed does not respond, and has a successor soon.
-            match self.operator.members(&leader, RESPONSE_LIMIT).await {
-                Some(members) => return Ok(members),
-                None => ensure!(Instant::now() < deadline, "{leader} does not respond"),
+            match self.leader_with_members().await {
+                Ok((_, members)) => return Ok(members),
+                Err(refusal) => retry.wait_after(refusal, RETRY_PAUSE).await?,
             }
+        }
+    }
+
+    async fn leader_with_members(&mut self) -> Result<(String, Known), Refusal> {
+        let leader = self.current_leader().await?;
+        // A leader that was just killed does not respond, and has a successor soon.
+        match self.operator.members(&leader, RESPONSE_LIMIT).await {
+            Some(members) => Ok((leader, members)),
+            None => Err(Refusal::NotNow(format!("{leader} does not respond"))),
         }
     }
 }
@@ -201,11 +207,12 @@ pub(super) struct Retry {
     limit: Duration,
     /// If set, the limit counts anew from each fault.
     last_fault: Option<watch::Receiver<Instant>>,
+    stop: CancellationToken,
 }
 
 impl Retry {
     fn new(limit: Duration) -> Self {
-        Self { began: Instant::now(), limit, last_fault: None }
+        Self { began: Instant::now(), limit, last_fault: None, stop: CancellationToken::new() }
     }
 
     /// Waits before the next attempt. Fails if the refusal is final, or time has run out.
@@ -219,6 +226,7 @@ impl Retry {
     /// Waits before the next attempt. Fails with this reason if time has run out.
     pub(super) async fn wait(&self, why: &str, pause: Duration) -> anyhow::Result<()> {
         let since = self.last_fault.as_ref().map_or(self.began, |it| self.began.max(*it.borrow()));
+        ensure!(!self.stop.is_cancelled(), "the run was stopped first ({why})");
         ensure!(Instant::now() + pause < since + self.limit, "{why}");
         tokio::time::sleep(pause).await;
         Ok(())

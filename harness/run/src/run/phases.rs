@@ -8,7 +8,7 @@ use checker::nemesis::{FaultLine, Note};
 use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
-use faultline_spec::workload::{Fault, FaultRule, When, Workload, duration_words};
+use faultline_spec::workload::{When, Workload, duration_words};
 use faultline_systems::StateDigest;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
@@ -194,14 +194,11 @@ impl TestBed {
         stop: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
         let is_chained = workload.faults.iter().any(|rule| rule.when.is_chained());
-        // A member that is removed may exit.
-        let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
-        let removes = faults.any(|fault| matches!(fault, Fault::Members(_)));
-        if !is_chained || removes || self.injector.has_operator() {
+        if !is_chained || self.injector.has_operator() {
             return None;
         }
 
-        let lost = self.injector.cluster().majority_lost(&workload.system.layout().voters());
+        let lost = self.injector.cluster().majority_lost(&self.membership.layout().voters());
         let recorder = self.recorder.clone();
         let stop = stop.clone();
         Some(AbortOnDropHandle::new(tokio::spawn(async move {

@@ -146,6 +146,7 @@ impl TestBed {
                 recorder.clone(),
                 membership.clone(),
                 Joins(join_sender),
+                stop.clone(),
             ),
             system: system.clone(),
             cluster,

@@ -52,8 +52,13 @@ impl Layout {
         votes(&self.roles, node) && standing(&self.standings, node).is_none()
     }
 
+    /// Returns why a node lacks the vote of its role, if it does.
+    pub fn standing(&self, node: &str) -> Option<Standing> {
+        standing(&self.standings, node)
+    }
+
     /// Whether a node is a part of the cluster, in any role.
-    pub fn is_member(&self, node: &String) -> bool {
+    pub fn is_member(&self, node: &str) -> bool {
         is_member(&self.standings, node)
     }
 
@@ -93,11 +98,11 @@ pub(crate) fn votes(roles: &[Role], node: &String) -> bool {
     roles.iter().all(|role| role.votes || !role.nodes.contains(node))
 }
 
-pub(crate) fn standing(standings: &[(String, Standing)], node: &String) -> Option<Standing> {
+pub(crate) fn standing(standings: &[(String, Standing)], node: &str) -> Option<Standing> {
     standings.iter().find(|(name, _)| name == node).map(|(_, standing)| *standing)
 }
 
-pub(crate) fn is_member(standings: &[(String, Standing)], node: &String) -> bool {
+pub(crate) fn is_member(standings: &[(String, Standing)], node: &str) -> bool {
     matches!(standing(standings, node), None | Some(Standing::Learner))
 }
 

@@ -8,17 +8,15 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use faultline_spec::workload::Standing;
+use faultline_spec::workload::fault::ReturnAddress;
 use faultline_systems::system_file::SystemFromFile;
 use faultline_systems::system_file::file::members::MemberRules;
 use faultline_systems::{MemberChange, Members, System};
 
 use super::joining::JoinStep;
 use super::lists::refresh;
-use crate::faults::operator::{Edit, OperatorActions, Retry};
+use crate::faults::operator::{CHANGE_LIMIT, Edit, OperatorActions, Retry};
 
-/// How long to repeat a request. etcd, for one, adds no member while a node was seen to be away in
-/// the last five seconds, and an election of NATS alone takes up to nine.
-const RETRY_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The operator of a system whose file has `members`.
@@ -26,21 +24,30 @@ pub(in crate::faults) struct FileOperator<'a> {
     actions: &'a OperatorActions,
     system: &'a SystemFromFile,
     rules: &'a MemberRules,
-    /// The nodes that got an empty disk, each with the place of its old data.
-    pub(in crate::faults) wiped: Vec<(String, String)>,
 }
 
 impl<'a> FileOperator<'a> {
     /// Returns None for the reference node.
     pub(in crate::faults) fn new(actions: &'a OperatorActions) -> Option<Self> {
         let system = actions.system_file()?;
-        Some(Self { actions, system, rules: system.file().members()?, wiped: Vec::new() })
+        Some(Self { actions, system, rules: system.file().members()? })
     }
 
-    /// Makes a change, and returns the members afterwards. A node that cannot be demoted leaves.
-    pub(super) async fn edit(&mut self, edit: &Edit) -> anyhow::Result<Members> {
+    /// Makes a change, and returns the members afterwards.
+    pub(super) async fn edit(&self, edit: &Edit) -> anyhow::Result<Members> {
+        if let Err(why) = self.change_each(edit).await {
+            // Even in a storm, whose faults may miss, the run must not pass with weaker checks.
+            self.actions.recorder.record_problem(&format!("a change of members failed: {why:#}"));
+            self.actions.membership.give_up();
+            return Err(why);
+        }
+        Ok(self.members().await)
+    }
+
+    /// A node that cannot be demoted leaves.
+    async fn change_each(&self, edit: &Edit) -> anyhow::Result<()> {
         for node in &edit.voters {
-            self.add(node).await?;
+            self.add(node, ReturnAddress::Same).await?;
         }
         for node in &edit.learners {
             if self.rules.has(MemberChange::Demote) {
@@ -52,7 +59,7 @@ impl<'a> FileOperator<'a> {
         for node in &edit.removed {
             self.remove(node).await?;
         }
-        Ok(self.members().await)
+        Ok(())
     }
 
     /// Returns the members as they are listed now, or else as they were known last.
@@ -70,10 +77,14 @@ impl<'a> FileOperator<'a> {
     }
 
     /// Makes a node a voter, and returns the response as evidence.
-    pub(in crate::faults) async fn add(&mut self, node: &str) -> anyhow::Result<String> {
+    pub(in crate::faults) async fn add(
+        &self,
+        node: &str,
+        address: ReturnAddress,
+    ) -> anyhow::Result<String> {
         let mut response = String::new();
         if self.actions.membership.is_outside(node) {
-            response = self.join(node).await?;
+            response = self.join(node, address).await?;
         }
         if self.rules.has(MemberChange::Promote) {
             response = self.change(MemberChange::Promote, node).await?;
@@ -88,19 +99,19 @@ impl<'a> FileOperator<'a> {
     }
 
     /// Starts a node as a new member.
-    async fn join(&mut self, node: &str) -> anyhow::Result<String> {
+    async fn join(&self, node: &str, address: ReturnAddress) -> anyhow::Result<String> {
         let membership = &self.actions.membership;
         if !membership.has_left(node) {
             bail!("{node} may still be a member, so it must not lose its data");
         }
-        let aside = self.ask_injector(JoinStep::Wipe, node).await?;
-        self.wiped.extend(aside.map(|aside| (node.to_string(), aside)));
+        if self.rules.has_list() && self.is_listed(MemberChange::Remove, node).await.is_err() {
+            // The system may have taken it back by itself.
+            self.remove(node).await?;
+        }
+        self.ask_injector(JoinStep::Wipe(address), node).await?;
 
         // A learner changes no majority.
         membership.set_in_doubt(node, !self.rules.has(MemberChange::Promote));
-        if self.rules.starts_first {
-            self.ask_injector(JoinStep::Launch, node).await?;
-        }
         // A node that joins by itself is listed only after its start.
         let response = self.send_until(MemberChange::Add, node, Confirmation::Response).await?;
         self.ask_injector(JoinStep::GetReady, node).await?;
@@ -130,7 +141,10 @@ impl<'a> FileOperator<'a> {
         let retry = self.retry();
         let mut evidence = "the list of members shows it".to_string();
         for attempt in 0.. {
-            if self.is_listed(change, node).await.is_ok() {
+            self.keep_running(change, node).await?;
+            // A system may drop a silent node from its list, and take it back unless it has left.
+            let must_send = attempt == 0 && change == MemberChange::Remove;
+            if !must_send && self.is_listed(change, node).await.is_ok() {
                 break;
             }
             let through = self.recipient(node, attempt)?;
@@ -148,6 +162,19 @@ impl<'a> FileOperator<'a> {
             retry.wait(&why, PAUSE).await?;
         }
         Ok(evidence)
+    }
+
+    /// Starts a joining node that a request needs. It may have exited since the last attempt.
+    async fn keep_running(&self, change: MemberChange, node: &str) -> anyhow::Result<()> {
+        match change {
+            MemberChange::Add if self.rules.starts_first => {
+                self.ask_injector(JoinStep::Launch, node).await
+            }
+            MemberChange::Promote if self.actions.membership.is_outside(node) => {
+                self.ask_injector(JoinStep::GetReady, node).await
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the node that gets a request. Every second attempt goes to the leader, because not
@@ -203,18 +230,18 @@ impl<'a> FileOperator<'a> {
     }
 
     /// Repeats a step until the injector, which owns the processes, has done it.
-    async fn ask_injector(&self, step: JoinStep, node: &str) -> anyhow::Result<Option<String>> {
+    async fn ask_injector(&self, step: JoinStep, node: &str) -> anyhow::Result<()> {
         let retry = self.retry();
         loop {
             match self.actions.joins.ask(step, node).await {
-                Ok(aside) => return Ok(aside),
+                Ok(()) => return Ok(()),
                 Err(refusal) => retry.wait_after(refusal, PAUSE).await?,
             }
         }
     }
 
     fn retry(&self) -> Retry {
-        self.actions.retry(RETRY_LIMIT.max(self.system.ready_limit()))
+        self.actions.retry(CHANGE_LIMIT.max(self.system.ready_limit()))
     }
 }
 

@@ -1,22 +1,22 @@
 //! Lets an operator start a new member. Only the injector may touch processes, so the operator asks
 //! it for each step.
 
+use faultline_spec::workload::fault::ReturnAddress;
 use faultline_systems::Refusal;
 use tokio::sync::{mpsc, oneshot};
 
 /// What the injector does for a node that joins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::faults) enum JoinStep {
-    /// Ends it, and sets the data aside that it had as a member.
-    Wipe,
+    /// Ends it, and sets the data aside that it had as a member. It may get a new address.
+    Wipe(ReturnAddress),
     /// Starts it.
     Launch,
     /// Starts it if it is down, and refuses until it is ready.
     GetReady,
 }
 
-/// The result of a step: where old data was moved, if there was any.
-pub(in crate::faults) type JoinResult = Result<Option<String>, Refusal>;
+pub(in crate::faults) type JoinResult = Result<(), Refusal>;
 
 pub(crate) struct JoinRequest {
     pub(in crate::faults) step: JoinStep,

@@ -9,7 +9,7 @@ mod lists;
 
 use anyhow::{bail, ensure};
 use async_trait::async_trait;
-use checker::nemesis::{FaultLine, NodeLine};
+use checker::nemesis::FaultLine;
 use faultline_spec::plan::{self, ClusterView};
 use faultline_spec::workload::{Members, Standing, Target};
 use faultline_systems::Members as Known;
@@ -35,8 +35,6 @@ struct MembershipChange {
     after: Known,
     /// The members after `back` was applied. None until that was tried.
     restored: Option<anyhow::Result<Known>>,
-    /// The nodes that have joined again with an empty disk.
-    wiped: Vec<NodeLine>,
 }
 
 #[async_trait]
@@ -52,17 +50,13 @@ impl Request for Members {
         let before = present_members(operator).await?;
         let standings = &operator.membership.layout().standings;
         let (action, edit, back) = resolve(self, &before, &ClusterView { standings, ..*view })?;
-        let mut wiped = Vec::new();
         let after = match FileOperator::new(operator) {
-            Some(by_file) => edit_by_file(by_file, &edit, &mut wiped).await.inspect_err(|why| {
-                // The members stay in doubt, and a storm must not pass with weaker checks.
-                operator.recorder.record_problem(&format!("a change of members failed: {why:#}"));
-            })?,
+            Some(by_file) => by_file.edit(&edit).await?,
             None => edit_reference(operator, &edit, &before).await?,
         };
         // The change affects the cluster long before it is complete.
         let evidence = change_line(&before, &after).began_ns(began);
-        let change = MembershipChange { edit, back, before, after, restored: None, wiped };
+        let change = MembershipChange { edit, back, before, after, restored: None };
         Ok(Injection::new(action, evidence, change))
     }
 }
@@ -76,18 +70,15 @@ impl Injected for MembershipChange {
     async fn ask(&mut self, operator: &OperatorActions) {
         let Some(back) = &self.back else { return };
         self.restored = Some(match FileOperator::new(operator) {
-            Some(by_file) => edit_by_file(by_file, back, &mut self.wiped).await,
+            Some(by_file) => by_file.edit(back).await,
             None => operator.undo(back).await,
         });
     }
 
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         self.dismiss_clients(system);
-        let Self { before, after, restored, wiped, .. } = *self;
+        let Self { before, after, restored, .. } = *self;
         let mut evidence = change_line(&before, &after);
-        if !wiped.is_empty() {
-            evidence = evidence.nodes(wiped);
-        }
         let mut effect = format!("{before}, then {after}");
         let healed = !matches!(restored, Some(Err(_)));
         match restored {
@@ -122,16 +113,6 @@ async fn present_members(operator: &OperatorActions) -> anyhow::Result<Known> {
     let members = operator.session()?.members().await?;
     operator.membership.follow(&members);
     Ok(members)
-}
-
-async fn edit_by_file(
-    mut operator: FileOperator<'_>,
-    edit: &Edit,
-    wiped: &mut Vec<NodeLine>,
-) -> anyhow::Result<Known> {
-    let members = operator.edit(edit).await;
-    wiped.extend(operator.wiped.iter().map(|(node, aside)| NodeLine::new(node).aside(aside)));
-    members
 }
 
 async fn edit_reference(

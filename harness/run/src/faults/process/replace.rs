@@ -6,7 +6,7 @@
 use anyhow::bail;
 use async_trait::async_trait;
 use checker::nemesis::NodeLine;
-use faultline_spec::workload::fault::{EndedBy, Replace};
+use faultline_spec::workload::fault::{EndedBy, Replace, ReturnAddress};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::report::{Report, exit_line, is_wanted};
@@ -25,6 +25,8 @@ type Response = Result<String, String>;
 /// A node that was killed and is being removed.
 struct ReplacedNode {
     node: String,
+    /// It changes only after the removal, because a system may know its members by address.
+    address: ReturnAddress,
     ended: Ended,
     /// Where the node's old data was moved, or why that failed.
     aside: Result<String, String>,
@@ -43,7 +45,6 @@ impl Inject for Replace {
         let [node] = names.as_slice() else { bail!("one node is meant") };
         cluster.ensure_up(&names)?;
         let ended = cluster.kill(node).await?;
-        cluster.set_addresses(&names, self.address).await;
         let aside = cluster.set_data_aside(node).map_err(|error| format!("{error:#}"));
 
         // The removal may take many seconds, so it runs in a task. The heal awaits it.
@@ -51,7 +52,15 @@ impl Inject for Replace {
 
         let node = node.clone();
         let action = format!("kill and remove {}", roles.describe(&node));
-        let replaced = ReplacedNode { node, ended, aside, removal, removed: None, added: None };
+        let replaced = ReplacedNode {
+            node,
+            address: self.address,
+            ended,
+            aside,
+            removal,
+            removed: None,
+            added: None,
+        };
         Ok(Injection::on_nodes(action, vec![replaced.line()], replaced))
     }
 }
@@ -85,7 +94,7 @@ impl Injected for ReplacedNode {
     /// Waits until the node is removed, and has it added again.
     async fn ask(&mut self, operator: &OperatorActions) {
         self.added = Some(match self.removed().await {
-            Ok(_) => add(operator, &self.node).await,
+            Ok(_) => add(operator, &self.node, self.address).await,
             // With an empty disk it must not rejoin as the member that it was.
             Err(_) => Err("it is still a member".into()),
         });
@@ -135,7 +144,7 @@ async fn remove(actions: OperatorActions, node: String) -> Response {
     operator.remove(&node).await.map_err(|why| format!("{why:#}"))
 }
 
-async fn add(actions: &OperatorActions, node: &str) -> Response {
-    let mut operator = FileOperator::new(actions).ok_or(NO_MEMBERS)?;
-    operator.add(node).await.map_err(|why| format!("{why:#}"))
+async fn add(actions: &OperatorActions, node: &str, address: ReturnAddress) -> Response {
+    let operator = FileOperator::new(actions).ok_or(NO_MEMBERS)?;
+    operator.add(node, address).await.map_err(|why| format!("{why:#}"))
 }

@@ -146,7 +146,9 @@ impl AdapterClient {
     /// Ends the adapter to a node if an address that it got has changed, even while it starts.
     fn follow_addresses(&mut self, node: &str) {
         let scopes = self.context.scopes.iter();
-        let reached = scopes.filter(|(name, _)| self.spec.all_nodes || *name == node);
+        // The move of another node must not end a session that holds a lock.
+        let follows_all = self.spec.all_nodes && !self.context.kind.profile().is_connection_bound;
+        let reached = scopes.filter(|(name, _)| follows_all || *name == node);
         let current = Vec::from_iter(reached.flat_map(|(_, scope)| NODE_ADDRESS.render(scope)));
         if self.addresses.get(node) != Some(&current) {
             self.addresses.insert(node.into(), current);

@@ -20,6 +20,7 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     if has_own_nodes(&all) {
         inherited.remove("transfer");
         inherited.remove("rejoined");
+        inherited.remove("members");
     }
     inherited.retain(|key, _| key != "name" && !all.contains_key(key));
     if inherited.is_empty() {

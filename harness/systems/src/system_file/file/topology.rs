@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use faultline_spec::template::Scope;
-use faultline_spec::workload::{Layout, Role};
+use faultline_spec::workload::{Layout, Role, Standing};
 use serde_json::{Value, json};
 
 use crate::Membership;
@@ -20,17 +20,22 @@ pub(crate) fn scope_among(all: &[Value], own: usize, layout: &Layout) -> Scope {
     if roles.is_empty() { scope } else { scope.with("roles", roles) }
 }
 
-/// Reduces `nodes`, `peers` and `roles` to the present members and the node `own`.
+/// Reduces `nodes`, `peers` and `roles` to the present members and the node `own`. One that is being
+/// replaced will return, so only a joining node does not see it.
 pub(crate) fn among_members(scope: &Scope, own: &str, membership: &Membership) -> Scope {
     let Some(Value::Array(mut all)) = scope.value("nodes") else { return scope.clone() };
+    let layout = membership.layout();
+    let is_joining = layout.standing(own) == Some(Standing::Joining);
     all.retain(|node| {
-        node["name"].as_str().is_some_and(|it| it == own || !membership.has_left(it))
+        let name = node["name"].as_str().unwrap_or_default();
+        let may_return = !is_joining && layout.standing(name) == Some(Standing::Leaving);
+        name == own || may_return || !membership.has_left(name)
     });
     for node in &mut all {
         node["generation"] = membership.joins(node["name"].as_str().unwrap_or_default()).into();
     }
     let place = all.iter().position(|node| node["name"] == own).unwrap_or_default();
-    let narrowed = scope_among(&all, place, &membership.layout());
+    let narrowed = scope_among(&all, place, &layout);
 
     // The node itself has more fields than its peers see.
     let mut node = scope.value("node").unwrap_or_default();

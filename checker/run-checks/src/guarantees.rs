@@ -71,7 +71,10 @@ pub fn check(
     let turns = turns(history, plan);
     let waits = Waits { history, plan, host };
     let selected = turns.iter().filter(|turn| needs_look(turn));
-    let violations = Vec::from_iter(selected.filter_map(|turn| waits.violation_in(turn)));
+    let violations =
+        Vec::from_iter(selected.filter_map(|turn| {
+            refused_rollback(history, turn).or_else(|| waits.violation_in(turn))
+        }));
     if let Some(first) = violations.first() {
         return Some(CheckReport::invalid(NAME, first.summary.clone(), violations));
     }
@@ -86,6 +89,28 @@ pub fn check(
         (None, None) => (Verdict::Valid, format!("{} played", counted(turns.len(), "guarantee"))),
     };
     Some(CheckReport::new(NAME, verdict, detail))
+}
+
+/// Finds a node that did not start with its original version again. A new version that refuses may
+/// lack a setting in the system file, but the original one has run with its settings.
+fn refused_rollback(history: &History, turn: &Turn<'_>) -> Option<Violation> {
+    let lines = history.nemesis().iter().filter(|line| turn.time.contains(&line.time));
+    let plans = lines.clone().filter(|line| line.value["upgrade"]["to"] == "original");
+    let rollbacks = Vec::from_iter(plans.map(|plan| &plan.fault));
+    for line in lines.filter(|line| rollbacks.contains(&&line.fault)) {
+        let Some(refusal) = FaultLine::of(line).nodes().find(|it| it.did_not_start().is_some())
+        else {
+            continue;
+        };
+        let GuaranteePlan { name, promise, .. } = turn.guarantee;
+        let node = printable(refusal.node()?);
+        let summary = format!("in {name}, {node} did not start with its original version again");
+        let why = printable(FaultLine::of(line).effect().unwrap_or_default());
+        let steps = vec![format!("The gate promises: {promise}"), format!("But: {why}.")];
+        let fingerprint = fingerprint!("{name}: the original version did not start again");
+        return Some(Violation::new(fingerprint, summary, steps).at(line.time));
+    }
+    None
 }
 
 /// Says why a guarantee cannot pass, whatever the checks find.

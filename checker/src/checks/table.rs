@@ -104,7 +104,8 @@ pub(super) static CHECKS: &[Row] = &[
         Class::Lag, LOOK_UP),
     row(When::Run(&[members_agree::NAME]),
         &OfRun(|i, run| members_agree::check(i.history, &run.host)), Class::Divergence,
-        "compare `members.list` in the system file with the logs of the nodes"),
+        "read the logs of the nodes; if the system takes back a node that still runs, let \
+         `members.remove` make that node leave"),
     row(When::Run(&[faults_effective::NAME]), &OfRun(runs::faults_effective),
         Class::Evidence, "lengthen the fault, aim it at a busy node, or repeat with --retries")
         .cause(6),

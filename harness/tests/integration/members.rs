@@ -55,6 +55,12 @@ fn member_that_still_lists_a_removed_node_is_a_violation() {
 }
 
 #[test]
+fn doctor_refuses_an_addition_that_adds_nothing() {
+    let Some(place) = etcd(["member/add", "member/list"], &[]) else { return };
+    check(&place, &["doctor", "system.yaml"], 3, &["`members` did not work", "not added again"]);
+}
+
+#[test]
 fn new_gate_grows_the_cluster_and_shrinks_it_again() {
     let place = Place::new();
     check(&place, &["new", "gate.yaml", "--system", "raft"], 0, &[]);

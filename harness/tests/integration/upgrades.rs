@@ -6,7 +6,7 @@ const SERVER: &str = r#"
 import http.server, os, sys, uuid
 version, data = sys.argv[1:]
 if version == "strict" and os.path.exists(data + "/compacted-by-new"):
-    os.abort()
+    sys.exit('unknown format')
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         if self.path == "/compact":
@@ -54,7 +54,7 @@ fn each_node_is_upgraded_and_files_that_the_old_version_cannot_read_fail_the_rol
     let upgrade = ["run", "gate.yaml", "--seed=1", "--full", "--only=survives-upgrade"];
     check(&place, &upgrade, 0, &["upgrade n1", "upgrade n2", "compact n1, n2"]);
     let rollback = ["run", "gate.yaml", "--seed=1", "--only=survives-rollback"];
-    check(&place, &rollback, 1, &["did not start again"]);
+    check(&place, &rollback, 1, &["did not start with its original version again"]);
 }
 
 #[test]

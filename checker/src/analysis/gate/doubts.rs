@@ -9,7 +9,9 @@ use checker_base::report::{CheckReport, WarningKind};
 use checker_base::verdict::{FaultReport, Verdict};
 use checker_run_checks::guarantees::{self, Turn, is_expired_wait};
 use checker_run_checks::incidents::Incident;
-use checker_run_checks::{evidence, faults_effective, node_logs, progress, warnings};
+use checker_run_checks::{
+    evidence, faults_effective, members_agree, node_logs, progress, warnings,
+};
 use checker_timeline::baseline::DEFAULT_LIMIT;
 use checker_timeline::plan::RunPlan;
 
@@ -35,6 +37,8 @@ enum Subject {
     Nodes,
     /// Whether the disks that lost their power held the state.
     PowerLoss,
+    /// Who the members are in the end.
+    Members,
     WeakFaults,
     /// Faults that had no effect, or were never injected.
     Faults,
@@ -106,6 +110,7 @@ impl<'a> Evidence<'a> {
             (warnings::NAME | guarantees::NAME, _) | (_, Class::Host) => return None,
             (faults_effective::NAME, _) => Subject::Faults,
             (node_logs::NAME, _) => Subject::Nodes,
+            (members_agree::NAME, _) => Subject::Members,
             (progress::NAME, _) => Subject::Outage,
             (evidence::NAME, _) if has_missed_state => Subject::PowerLoss,
             (evidence::NAME, _) | (_, Class::Safety | Class::Evidence) => Subject::History,
@@ -143,6 +148,9 @@ impl<'a> Evidence<'a> {
             Subject::Nodes => incidents.any(|incident| !incident.exited.is_empty()),
             Subject::PowerLoss => {
                 self.faults_of(&turn.guarantee.rules).any(|fault| fault.kind == "power_loss")
+            }
+            Subject::Members => {
+                self.faults_of(&turn.guarantee.rules).any(|fault| fault.kind == "members")
             }
             Subject::End | Subject::History => false,
         }

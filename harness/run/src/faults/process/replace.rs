@@ -126,6 +126,7 @@ impl Injected for ReplacedNode {
                 report.nodes.push(line);
             }
             Some(Err(why)) => {
+                report.effective = false;
                 report.healed = false;
                 report.words.push(format!("{done}, not added again: {why}"));
                 report.nodes.push(line);

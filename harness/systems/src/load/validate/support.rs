@@ -1,7 +1,7 @@
 //! Which faults and triggers each kind of system supports.
 
 use faultline_spec::workload::fault::{
-    Cut, Direction, Fault, Messages, Mode, Packets, Partition, Version, WhichClocks,
+    Cut, Direction, Fault, Messages, Mode, Packets, Partition, Upgrade, Version, WhichClocks,
 };
 use faultline_spec::workload::{
     LinkKind, MessageKind, Protocol, SystemSection, Target, Trigger, Workload,
@@ -105,6 +105,11 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
             "a simulation can run only the reference node of this build"
         }
         (Fault::Upgrade(_), Maelstrom) => "Maelstrom programs cannot be upgraded",
+        (Fault::Upgrade(Upgrade { to: Version::Next, .. }), Custom(file))
+            if file.versions.is_empty() =>
+        {
+            "add `versions` to the system file, with the version to upgrade to"
+        }
         (Fault::Upgrade(upgrade), Custom(_))
             if upgrade.to == Version::Next && system.next.is_none() =>
         {

@@ -19,7 +19,7 @@ mod tests;
 mod zookeeper;
 
 pub(crate) use self::reader::RequestReader;
-pub(crate) use self::request::{COMMIT, Protocol, Request};
+pub(crate) use self::request::{Protocol, Request};
 pub(crate) use self::statuses::{Reply, Statements, Status, statuses};
 
 fn first_word(text: &[u8]) -> String {

@@ -2,11 +2,13 @@
 //!
 //! An inline command is not read, because any line of text looks like one, even a password.
 
-use super::first_word;
 use super::messages::{Grammar, NoMessage, Reading};
 use super::request::{Protocol, kind};
 
 pub(super) const GRAMMAR: Grammar = Grammar { protocol: Protocol::Redis, recognises, length, read };
+
+/// A longer string is not the name of a command.
+const NAME_BYTES_MAX: usize = 100;
 
 fn recognises(bytes: &[u8]) -> bool {
     matches!(header(b'*', bytes), Ok((1.., [b'$', ..])))
@@ -23,8 +25,10 @@ fn length(bytes: &[u8]) -> Result<usize, NoMessage> {
 fn read(command: &[u8], reading: &mut Reading<'_>) {
     if let Ok((_, strings)) = header(b'*', command)
         && let Ok((name @ [b'A'..=b'Z' | b'a'..=b'z', ..], _)) = string(strings)
+        && name.len() <= NAME_BYTES_MAX
+        && name.iter().all(u8::is_ascii_graphic)
     {
-        reading.add(kind(&first_word(name)));
+        reading.add(kind(&String::from_utf8_lossy(name).to_uppercase()));
     }
 }
 

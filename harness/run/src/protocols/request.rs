@@ -3,7 +3,7 @@
 use faultline_spec::workload::{RequestKind, RequestPurpose};
 
 /// The statement that ends a transaction in SQL.
-pub(crate) const COMMIT: &str = "COMMIT";
+pub(super) const COMMIT: &str = "COMMIT";
 /// The name of a request that prepares a statement, and executes none.
 pub(super) const PREPARE: &str = "PREPARE";
 /// The name of a request that executes a statement whose text is not known.
@@ -41,13 +41,15 @@ impl Request {
         self.name == name || self.kinds.iter().any(|kind| kind.name == name)
     }
 
+    /// Whether one of its commands, or its method of HTTP, is this word in any case.
+    pub(crate) fn has_verb(&self, word: &str) -> bool {
+        let mut verbs = self.kinds.iter().filter_map(|it| it.pattern.as_ref()?.split(' ').next());
+        verbs.any(|verb| verb.eq_ignore_ascii_case(word))
+    }
+
     pub(crate) fn is_read(&self) -> bool {
         let only_reads = self.kinds.iter().all(|kind| kind.purpose == RequestPurpose::Read);
         self.is_complete && !self.kinds.is_empty() && only_reads
-    }
-
-    pub(crate) fn is_sql(&self) -> bool {
-        matches!(self.protocol, Protocol::Postgres | Protocol::MySql)
     }
 
     pub(super) fn unreadable(bytes: &[u8]) -> Self {

@@ -1,15 +1,16 @@
 //! Decides whether the key `request` of a fault selects a request.
 //!
-//! `COMMIT` is a name that reports print, so it selects exactly the requests of that name. As a
-//! regular expression it would also match `READ COMMITTED`, and miss `commit`. `orders` is no name,
-//! and selects the requests that contain it. So does a name, if a request cannot be read whole.
+//! A plain word such as `COMMIT` is a name, and selects exactly the requests of that name. As a
+//! regular expression it would also match `READ COMMITTED`, and miss `commit`. Any other text is a
+//! regular expression, unless a request had it as its name, such as `PUT /orders/7`. A name is one
+//! too for a request that cannot be read whole.
 
 use std::collections::BTreeSet;
 
 use faultline_spec::workload::Responses;
 use regex::bytes::Regex;
 
-use crate::protocols::{COMMIT, Request};
+use crate::protocols::Request;
 
 /// The most names that are remembered for one server. An HTTP path may differ in each request.
 const NAMES_MAX: usize = 50_000;
@@ -33,12 +34,11 @@ impl Selection {
 
     /// `seen` must include this request.
     pub(super) fn selects(&self, request: &Request, bytes: &[u8], seen: &SeenNames) -> bool {
-        if request.has_name(&self.text) {
+        let is_word = is_plain_word(&self.text);
+        if request.has_name(&self.text) || is_word && request.has_verb(&self.text) {
             return true;
         }
-        // A test may aim at its very first commit, which its server has not seen yet.
-        let is_commit_of_sql = self.text == COMMIT && request.is_sql();
-        let is_name = is_commit_of_sql || seen.0.contains(&self.text);
+        let is_name = is_word || seen.0.contains(&self.text);
         // What was not understood of a request may be just what the name means.
         let is_ruled_out = is_name && request.is_complete;
         !is_ruled_out && self.pattern.as_ref().is_some_and(|pattern| pattern.is_match(bytes))
@@ -54,6 +54,12 @@ impl SeenNames {
             }
         }
     }
+}
+
+/// Whether a text looks like `SET`, `getChildren2`, `JSON.SET` or `RESTORE-ASKING`.
+fn is_plain_word(text: &str) -> bool {
+    text.starts_with(char::is_alphabetic)
+        && text.chars().all(|it| it.is_alphanumeric() || "_.-".contains(it))
 }
 
 #[cfg(test)]
@@ -114,8 +120,23 @@ mod tests {
     #[test]
     fn any_other_text_is_a_regular_expression() {
         let redis: [&[u8]; 2] = [b"*1\r\n$6\r\nINCRBY\r\n", b"*2\r\n$3\r\nGET\r\n$6\r\nORDERS\r\n"];
-        assert_eq!(selected("INCR", &redis), [0]);
-        assert_eq!(selected("ORDERS", &redis), [1]);
-        assert_eq!(selected("COMMIT", &[b"POST /sql HTTP/1.1\r\n\r\nCOMMIT"]), [0]);
+        assert_eq!(selected("^.*\\s.*\\sINCR", &redis), [0]);
+        assert_eq!(selected("(?:ORDERS)", &redis), [1]);
+    }
+
+    #[test]
+    fn plain_word_is_a_name_before_any_request_has_had_it() {
+        let redis: [&[u8]; 4] = [
+            b"*2\r\n$6\r\nCLIENT\r\n$7\r\nSETINFO\r\n",
+            b"*1\r\n$8\r\nJSON.GET\r\n",
+            b"*1\r\n$8\r\njson.set\r\n",
+            b"*1\r\n$3\r\nSET\r\n",
+        ];
+        assert_eq!(selected("SET", &redis), [3]);
+        assert_eq!(selected("set", &redis), [3]);
+        assert_eq!(selected("JSON.SET", &redis), [2]);
+
+        let http: [&[u8]; 2] = [b"GET /PUT HTTP/1.1\r\n\r\n", b"PUT /a HTTP/1.1\r\n\r\n"];
+        assert_eq!(selected("PUT", &http), [1]);
     }
 }

@@ -3,6 +3,7 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
+pub mod application;
 pub mod baseline;
 pub mod between;
 pub mod conditions;

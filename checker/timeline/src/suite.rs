@@ -78,6 +78,13 @@ pub struct Execution {
     pub had_disk_error: bool,
     /// Whether it ran during an incident, if that is known.
     pub in_incident: Option<bool>,
+    /// Whether it failed later in an incident, although each of its requests got a result.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_untouched: bool,
+    /// Set if it failed later in an incident, and its requests do not show why: the `info_output`
+    /// that would allow that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needs_info_output: Option<String>,
     /// Whether its command had requested a fault. Such a command is not started after the heal.
     pub requested_fault: bool,
     /// The messages of the Always assertions that it found true.
@@ -200,7 +207,8 @@ impl Execution {
     /// Whether a kill or a disk error may have stopped it in the middle of its bookkeeping.
     pub fn was_cut_short(&self) -> bool {
         match self.end {
-            End::Killed | End::TimedOut | End::Disturbed => true,
+            End::Killed | End::TimedOut => true,
+            End::Disturbed => self.needs_info_output.is_none(),
             End::Tolerated => self.had_disk_error,
             End::Ok | End::Failed => false,
         }

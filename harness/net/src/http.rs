@@ -11,7 +11,7 @@ const LINE_END_BYTES: u64 = 2;
 
 /// The bytes are not what HTTP/1 allows here.
 #[derive(Debug)]
-pub(crate) struct NotHttp;
+pub struct NotHttp;
 
 /// The head of a request, as far as it has been seen.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ pub(crate) enum Piece<'a> {
 
 /// What comes next in a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Framing {
+pub enum Framing {
     Request,
     /// The response to `HEAD` has no body, whatever its headers say.
     Response {
@@ -107,23 +107,23 @@ impl Framing {
 
 /// Follows a message of which only the end matters.
 #[derive(Debug)]
-pub(crate) struct Message {
+pub struct Message {
     framing: Framing,
     /// The beginning of a piece whose end has not arrived yet.
     unfinished: Vec<u8>,
 }
 
 impl Message {
-    pub(crate) fn new(framing: Framing) -> Self {
+    pub fn new(framing: Framing) -> Self {
         Self { framing, unfinished: Vec::new() }
     }
 
-    pub(crate) fn has_ended(&self) -> bool {
+    pub fn has_ended(&self) -> bool {
         self.framing == Framing::END
     }
 
     /// Reads the next data. Returns how many of the bytes belong to this message.
-    pub(crate) fn read(&mut self, data: &[u8]) -> Result<usize, NotHttp> {
+    pub fn read(&mut self, data: &[u8]) -> Result<usize, NotHttp> {
         let mut joined = std::mem::take(&mut self.unfinished);
         let mut rest = data;
         if !joined.is_empty() {

@@ -47,8 +47,9 @@ pub use protocols::Reading;
 pub use published::{Destination, PublishedPort};
 pub use streams::StreamRelays;
 pub use switch::{
-    Address, Break, Bridge, Connection, Exchange, NAME_SERVER, Names, REQUEST_BYTES_MAX,
-    Replacement, Selector, Switch, Tap, Turn, connect, enter_network_namespace, try_switch,
+    Address, Break, Bridge, Connection, NAME_SERVER, Names, REQUEST_BYTES_MAX, Replacement,
+    Selector, Side, StreamEvent, Streams, Switch, Tap, Turn, connect, enter_network_namespace,
+    try_switch,
 };
 
 /// The links of a run. They close when this is dropped.

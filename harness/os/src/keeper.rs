@@ -72,12 +72,14 @@ pub fn command() -> Command {
 impl Kept {
     /// Starts a keeper by its [`command`], and a program of a family below it. Returns standard
     /// output and standard error, too.
+    /// `before_program` gets the pid of the keeper, below which all processes will run.
     pub fn start(
         spawner: &Spawner,
         placement: Placement,
         mut command: Command,
         invocation: &Invocation,
         family: &Family,
+        before_program: impl FnOnce(u32),
     ) -> anyhow::Result<(Self, PipeReader, ChildStderr)> {
         let (socket, theirs) = UnixStream::pair()?;
         let (output, program_output) = io::pipe()?;
@@ -85,6 +87,7 @@ impl Kept {
         command.stdout(OwnedFd::from(theirs)).stderr(Stdio::piped());
         let mut keeper = spawner.spawn_at(placement, command)?;
         let mut errors = keeper.stderr.take().expect("it is piped");
+        before_program(keeper.id());
         let family = family.clone();
         let ledger = spawner.ledger().clone();
         let mut kept = Self { pid: keeper.id(), keeper, socket, family, ledger };

@@ -223,20 +223,33 @@ impl std::fmt::Display for Entry<'_> {
     }
 }
 
-impl IncidentRow<'_> {
-    pub(crate) const HEADER: [&'static str; 6] =
-        ["#", "at", "fault", "leader", "writes stopped", ""];
+impl Story<'_> {
+    /// Returns the header of the table of incidents.
+    pub(crate) fn header(&self) -> [&'static str; 6] {
+        let has_application = self.incidents.iter().any(|row| row.incident.application.is_some());
+        let outage = if has_application { "application resumed" } else { "writes stopped" };
+        ["#", "at", "fault", "leader", outage, ""]
+    }
+}
 
+impl IncidentRow<'_> {
     pub(crate) fn cells(&self) -> [String; 6] {
-        let Incident { began, write_gap_ns, .. } = self.incident;
+        let Incident { began, write_gap_ns, application, .. } = self.incident;
         // The time at which the table of faults and the logs have it.
         let at = self.faults.first().and_then(|fault| fault.began).unwrap_or(*began);
         [
             self.number.to_string(),
             tenths(at),
             self.faults(),
-            self.leaders(),
-            gap(*write_gap_ns),
+            match application.and_then(|it| it.failover_ns) {
+                Some(failover) => format!("{} in {}", self.leaders(), tenths(failover)),
+                None => self.leaders(),
+            },
+            match application {
+                Some(impact) if impact.never_resumed => "never".into(),
+                Some(impact) => gap(impact.resumed_ns),
+                None => gap(*write_gap_ns),
+            },
             self.remarks(),
         ]
     }
@@ -279,6 +292,10 @@ impl IncidentRow<'_> {
         }
         if !exited.is_empty() {
             remarks.push(format!("{} exited", Vec::from_iter(exited.iter().cloned()).join(", ")));
+        }
+        if let Some(writes @ 1..) = self.incident.application.map(|it| it.former_leader_writes) {
+            let writes = counted(writes, "write");
+            remarks.push(format!("{writes} acknowledged by a former leader"));
         }
         if *permanent {
             remarks.push("never healed".into());

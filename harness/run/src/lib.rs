@@ -14,6 +14,7 @@ mod protocols;
 mod run;
 pub mod simulation;
 mod suite;
+mod traffic;
 mod watch;
 
 pub use self::run::{

@@ -263,7 +263,16 @@ fn drivers_may_fail_until_each_node_is_back_and_each_must_restart() {
         let allowed = "drivers_may_fail: during-incidents";
         run_on_http("true", "", 1, &["× curl: (7)", "Every failure was during an incident"]);
         run_on_http("sleep 2", allowed, 0, &["allowed errors: "]);
-        run_on_http("rm page", allowed, 3, &["never succeeded on n1", "404"]);
+        let refuses = "exec python3 -c \"import http.server as h; h.test(port=8000)\"";
+        run_on_http(refuses, allowed, 3, &["never succeeded on n1", "501"]);
+    }
+}
+
+#[test]
+fn driver_that_no_fault_has_reached_may_not_fail() {
+    if installed("python3") && installed("curl") {
+        let allowed = "drivers_may_fail: during-incidents";
+        run_on_http("rm page", allowed, 1, &["No fault explains the failure", "404"]);
     }
 }
 

@@ -95,6 +95,37 @@ fn verdict_names_a_connection_that_stays_with_the_old_leader() {
 }
 
 #[test]
+fn application_that_hides_the_errors_of_a_former_leader_fails() {
+    let Some(place) = place(&system()) else { return };
+    let test = [
+        "old = connect()",
+        "ask(old, 'PUT', '/a')",
+        TRANSFER,
+        "ask(old, 'PUT', '/a')",
+        "ask(connect(), 'POST', '/ignore/')",
+    ];
+    with(&place, &test, 1, &["did not recover", "application resumed"]);
+}
+
+#[test]
+fn down_fails_if_the_application_has_stayed_with_a_former_leader() {
+    let Some(place) = place(&system()) else { return };
+    let up = ["up", "system.yaml", "--nodes", "3", "--publish", "leader:8000", "--json"];
+    let up: Value = serde_json::from_slice(&place.output(&up).stdout).unwrap();
+    let mut old = TcpStream::connect(up["leader_ports"]["8000"].as_str().unwrap()).unwrap();
+    put(&mut old);
+    check(&place, &["fault", "transfer: follower"], 0, &[]);
+    put(&mut old);
+    check(&place, &["down"], 1, &["did not recover: 1 connection stayed with n1", "never"]);
+}
+
+fn put(connection: &mut TcpStream) {
+    connection.write_all(b"PUT /a HTTP/1.1\r\n\r\n").unwrap();
+    let mut response = [0; "HTTP/1.1 200 X\r\nContent-Length: 2\r\n\r\nn1".len()];
+    io::Read::read_exact(connection, &mut response).unwrap();
+}
+
+#[test]
 fn verdict_names_new_connections_to_a_cached_address() {
     let Some(place) = place(&system()) else { return };
     let test = [
@@ -113,7 +144,7 @@ fn application_that_has_followed_the_leader_is_not_blamed_for_a_later_failure() 
         "ask(old, 'PUT', '/a')",
         TRANSFER,
         "assert ask(old, 'PUT', '/a') == (403, 'n1')",
-        "assert ask(connect(), 'PUT', '/other') == (200, 'n2')",
+        "assert ask(connect(), 'PUT', '/a') == (200, 'n2')",
         "exit(7)",
     ];
     assert!(!with(&place, &test, 1, &["exit code 7"]).contains("did not recover"));

@@ -14,6 +14,8 @@ pub(crate) fn upgrade(event: &mut Event) {
         add_lasting(event);
     } else if Note::Swarm.is(event) {
         add_rules_left_out(event);
+    } else if event.f == "stale-connections" {
+        event.f = "unrecovered".into();
     } else if event.stage == Some(Stage::End)
         && let Some(Value::Array(nodes)) = event.value.get_mut("nodes")
     {

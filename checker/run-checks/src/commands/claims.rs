@@ -106,6 +106,13 @@ fn advice(failures: &[&Execution]) -> Option<String> {
     if failures[0].requested_fault {
         return None;
     }
+    if let Some(untouched) = failures.iter().find(|it| it.was_untouched) {
+        return Some(format!(
+            "No fault explains the failure at {}: it came after the heal, and none of its \
+             requests was refused, reset, timed out or got a server error.",
+            seconds(untouched.ended)
+        ));
+    }
     let Some(outside) = failures.iter().find(|it| it.in_incident != Some(true)) else {
         let advice = "Every failure was during an incident. If these errors are expected then, add \
             `drivers_may_fail: during-incidents` to `workload`. That excuses no crash.";

@@ -3,7 +3,8 @@
 //!
 //! A failed command or a violated assertion fails the run (`claims`), unless the test setup can
 //! have caused it (`setup`). A run without a violation passes only if it shows that the commands
-//! used the system (`work`). Any other run is unknown.
+//! used the system (`work`), and that their requests work again (`recovery`). Any other run is
+//! unknown.
 //!
 //! A *driver* runs repeatedly under the faults, and a *singleton* is a driver that runs once. A
 //! *final* command runs once after the heal. A *control* is one more execution with the nodes
@@ -11,8 +12,8 @@
 
 mod claims;
 mod errors;
+mod recovery;
 mod setup;
-mod stale;
 #[cfg(test)]
 mod tests;
 pub(super) mod warnings;
@@ -31,7 +32,7 @@ use serde_json::json;
 
 use self::errors::{distinct_errors, error_line};
 #[doc(hidden)]
-pub use self::stale::StaleConnections;
+pub use self::recovery::{Failure, Unrecovered};
 pub use self::work::Work;
 
 /// Name of the check.
@@ -104,7 +105,7 @@ pub(crate) struct Suite<'a> {
     recorded_reasons: Vec<(u64, String)>,
     /// The commands whose background processes were killed.
     leftovers: Vec<(u64, String)>,
-    stale_connections: Option<StaleConnections>,
+    unrecovered: Vec<Unrecovered>,
     first_fault: Option<u64>,
     /// The time of the heal, and why it left a cluster that cannot serve, if it did.
     outage: Option<(u64, String)>,
@@ -130,7 +131,7 @@ impl<'a> Suite<'a> {
             no_control: read(history, NO_CONTROL)?,
             recorded_reasons: read(history, DOUBT)?,
             leftovers: read(history, LEFTOVERS)?,
-            stale_connections: read(history, StaleConnections::F)?.pop().map(|(_, stale)| stale),
+            unrecovered: read(history, Unrecovered::F)?.into_iter().map(|(_, it)| it).collect(),
             first_fault: first_fault.map(|line| line.time),
             outage: heal.and_then(|heal| Some((heal, setup::outage(history, heal)?))),
         })
@@ -141,6 +142,8 @@ impl<'a> Suite<'a> {
         let mut withheld = Vec::new();
         self.check_assertions(&mut findings, &mut withheld);
         self.check_failures(&mut findings, &mut withheld);
+        self.check_recovery(&mut findings);
+        withheld.extend(self.unexplained_failure());
         // Without a violation, any of these reasons makes the verdict unknown.
         let mut reasons = Vec::from_iter(withheld.iter().map(Withheld::reason));
 
@@ -160,8 +163,8 @@ impl<'a> Suite<'a> {
 
         let mut report = findings.report(NAME, self.scope(&reached), &reasons, figures);
         report.has_possible_violation = has_possible_violation;
-        // A test that passes may have meant to stay with the former leader.
-        if let Some(stale) = &self.stale_connections
+        // That is the likely cause of whatever else has gone wrong.
+        if let Some(stale) = self.former_leader()
             && report.verdict != Verdict::Valid
         {
             report.detail = format!("{stale}; {}", report.detail);
@@ -206,11 +209,28 @@ impl<'a> Suite<'a> {
         }
     }
 
+    /// Names a failure of which it is not known whether a fault can have caused it.
+    fn unexplained_failure(&self) -> Option<Withheld> {
+        let failed = self.executions.iter().find(|it| it.needs_info_output.is_some())?;
+        let allowance = match printable(failed.needs_info_output.as_ref()?) {
+            pattern if pattern.is_empty() => "its exit code in `info_exits`".into(),
+            pattern => format!("`info_output: '{}'`", pattern.replace('\'', "''")),
+        };
+        Some(Withheld {
+            failure: format!("{} failed after a fault had ended", quoted(&failed.command)),
+            cause: format!(
+                "Faultline cannot read its requests, as under TLS; if the fault explains the \
+                 failure, allow it with {allowance}"
+            ),
+        })
+    }
+
     /// Lists why the run cannot pass, the causes before their effects.
     fn missing_evidence(&self) -> Vec<String> {
         let mut reasons = Vec::from_iter(self.outage.iter().map(|(_, why)| why.clone()));
         reasons.extend(self.missing_result());
         reasons.extend(self.recorded_reasons.iter().map(|(_, reason)| printable(reason)));
+        reasons.extend(self.missing_recovery());
         reasons.extend(self.missing_work());
         if self.outline.has_final && self.finals().next().is_none() {
             reasons.push("the final command did not run".into());
@@ -226,7 +246,7 @@ impl<'a> Suite<'a> {
     fn missing_result(&self) -> Option<String> {
         let execution = self.executions.iter().find(|it| match it.end {
             End::Ok => false,
-            End::Disturbed => true,
+            End::Disturbed => it.needs_info_output.is_none(),
             // Drivers run again, but these commands run only once.
             _ => it.is_final() || it.f == "first",
         })?;

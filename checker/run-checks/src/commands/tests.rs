@@ -305,3 +305,25 @@ fn rare_allowed_error_is_listed_beside_the_common_ones() {
     let allowed = report(json!({}), run.into()).attachments.allowed_errors;
     assert_eq!(allowed, ["2 × closed", "2 × refused", "2 × reset", "1 × went back"]);
 }
+
+#[test]
+fn application_that_did_not_recover_fails_only_if_another_node_leads() {
+    let run = |is_required: bool, since: Value| {
+        let unrecovered = json!({
+            "kind": "INCR", "is_required": is_required, "node": "n1", "since": since, "stayed": 1,
+            "requests": 20, "error": "READONLY",
+        });
+        json!([{}, "fault", "heal", {}, [Unrecovered::F, unrecovered]])
+    };
+    fails(json!({}), run(true, json!(1)));
+    is_unknown(json!({}), run(true, json!(null)), "20 to n1 got the code READONLY");
+    passes(json!({}), run(false, json!(1)));
+}
+
+#[test]
+fn failure_with_unreadable_requests_is_unknown_and_shows_what_allows_it() {
+    let failed = json!({ "end": "disturbed", "needs_info_output": "can't read" });
+    let run = json!([{}, "fault", failed, "heal", {}]);
+    is_unknown(json!({}), run.clone(), "`info_output: 'can''t read'`");
+    assert!(report(json!({}), run).has_possible_violation);
+}

@@ -14,6 +14,7 @@ mod unprovoked;
 use std::collections::BTreeSet;
 
 use checker_base::history::{History, Stage};
+use checker_timeline::application::{Impact, Period as TrafficPeriod};
 use checker_timeline::baseline::{Calm, RATE_PERIOD, calms};
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
@@ -70,6 +71,9 @@ pub struct Incident {
     pub write_gap_ns: Option<u64>,
     /// The same for reads.
     pub read_gap_ns: Option<u64>,
+    /// What it did to the user's own application, if the requests of that could be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub application: Option<Impact>,
     /// The nodes that exited without being killed by a fault.
     pub exited: BTreeSet<String>,
 }
@@ -108,6 +112,7 @@ pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host)
     add_isolations(&mut incidents, history);
     gaps::add(&mut incidents, history, &timeline, demands);
     add_exits(&mut incidents, history);
+    add_application(&mut incidents, history);
     incidents
 }
 
@@ -194,6 +199,22 @@ fn add_isolations(incidents: &mut [Incident], history: &History) {
             incident.leader_isolated |=
                 conditions.is_up(leader) && conditions.call_for_failover(leader);
         }
+    }
+}
+
+fn add_application(incidents: &mut [Incident], history: &History) {
+    let periods = TrafficPeriod::all(history);
+    if periods.is_empty() {
+        return;
+    }
+    let leaders = Leaders::of(history);
+    let mut next = u64::MAX;
+    for incident in incidents.iter_mut().rev() {
+        let mut elected = leaders.between(incident.began, next).iter();
+        let successor = elected.find(|(_, node)| Some(*node) != incident.leader_before.as_ref());
+        let failover = successor.map(|(seen, _)| *seen);
+        incident.application = Some(Impact::of(&periods, &(incident.began..next), failover));
+        next = incident.began;
     }
 }
 

@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use self::listener::Listener;
 use self::relay::{relay, reset_on_close};
 use crate::Links;
-use crate::switch::{Gates, SocketKind};
+use crate::switch::{Gates, PUBLISHED_TTL, SocketKind};
 
 /// How often the sockets follow a link that flaps or a node that crashes, and the pause after a
 /// failed `accept`.
@@ -173,6 +173,7 @@ impl Proxy {
         let listener = self.listener.register()?;
         while !open_files::are_scarce() {
             let socket = TcpSocket::new_v4()?;
+            rustix::net::sockopt::set_ip_ttl(&socket, PUBLISHED_TTL.into())?;
             let (client, peer) = listener.accept().await?;
             if !self.destination.admits(peer, self.listener.address()?) {
                 reset_on_close(&client);

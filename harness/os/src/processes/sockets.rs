@@ -1,11 +1,12 @@
 //! TCP sockets and their processes, as `/proc` lists them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use faultline_base::proc;
 use procfs::net::{TcpNetEntry, TcpState};
 use procfs::process::{FDTarget, Process};
+use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 use super::kernel::descendants;
 use super::tree::trees;
@@ -30,6 +31,8 @@ pub struct SocketOwners {
     /// The local end of each socket, by its inode. The kernel takes milliseconds to list sockets,
     /// so it is asked only for a new one.
     known: BTreeMap<u64, SocketAddr>,
+    /// The inodes of the sockets that [`Self::opens`] has found.
+    opened: BTreeSet<u64>,
 }
 
 impl SocketOwners {
@@ -39,6 +42,23 @@ impl SocketOwners {
             self.known.clear();
         }
         trees(vec![program]).into_iter().any(|pid| self.process_has(pid, local))
+    }
+
+    /// Whether a program, or a process below it, is opening a connection from this local end. Each
+    /// socket is found only once, because connections to different servers may share a local end.
+    pub fn opens(&mut self, program: u32, local: SocketAddr) -> bool {
+        if self.opened.len() > KNOWN_MAX {
+            self.opened.clear();
+        }
+        for process in trees(vec![program]).into_iter().filter_map(proc::process) {
+            for (descriptor, inode) in open_sockets(&process) {
+                let is_new = !self.opened.contains(&inode);
+                if is_new && local_end(&process, descriptor, inode) == Some(local) {
+                    return self.opened.insert(inode);
+                }
+            }
+        }
+        false
     }
 
     fn process_has(&mut self, pid: u32, local: SocketAddr) -> bool {
@@ -62,6 +82,18 @@ fn open_sockets(process: &Process) -> impl Iterator<Item = (i32, u64)> + use<> {
         FDTarget::Socket(inode) => Some((file.fd, inode)),
         _ => None,
     })
+}
+
+/// Asks a copy of a socket for its address, which takes microseconds. Some containers forbid that.
+fn local_end(process: &Process, descriptor: i32, inode: u64) -> Option<SocketAddr> {
+    let owner = pidfd_open(Pid::from_raw(process.pid)?, PidfdFlags::empty());
+    match owner.and_then(|owner| pidfd_getfd(owner, descriptor, PidfdGetfdFlags::empty())) {
+        Ok(copy) => rustix::net::getsockname(copy).ok()?.try_into().ok().map(canonical),
+        Err(_) => {
+            let entry = table_of(process, descriptor).into_iter().find(|it| it.inode == inode)?;
+            Some(canonical(entry.local_address))
+        }
+    }
 }
 
 /// Returns the table in which a socket is listed, or nothing if it has another protocol than TCP.

@@ -32,6 +32,11 @@ impl Session {
         Ok(Self { child: spawner.spawn_at(placement, command)?, ledger: spawner.ledger().clone() })
     }
 
+    /// Returns the pid of the program.
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Returns how the program has ended, if it has.
     pub fn status(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().ok()?

@@ -127,7 +127,7 @@ fn incidents(story: &Story<'_>) -> String {
     if rows.is_empty() {
         return rows;
     }
-    format!("\n| {} |\n|---|---|---|---|---|---|\n{rows}", IncidentRow::HEADER.join(" | "))
+    format!("\n| {} |\n|---|---|---|---|---|---|\n{rows}", story.header().join(" | "))
 }
 
 fn entries(story: &Story<'_>) -> String {

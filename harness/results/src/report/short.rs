@@ -121,7 +121,7 @@ fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
     for count in (1..=ranked.len().min(lines.max(1))).rev() {
         let mut rows = ranked[..count].to_vec();
         rows.sort_by_key(|row| row.number);
-        text = table(&rows, screen);
+        text = table(story.header(), &rows, screen);
         if count < ranked.len() {
             text +=
                 &format!(" … and {} (--full)\n", counted(ranked.len() - count, "more incident"));
@@ -134,8 +134,8 @@ fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
 }
 
 /// Aligns the rows. The names of faults are cut, so that a row takes one line.
-fn table(rows: &[&IncidentRow<'_>], screen: &Screen) -> String {
-    let header = IncidentRow::HEADER.map(String::from);
+fn table(header: [&str; 6], rows: &[&IncidentRow<'_>], screen: &Screen) -> String {
+    let header = header.map(String::from);
     let rows = Vec::from_iter([header].into_iter().chain(rows.iter().map(|row| row.cells())));
     let width =
         |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);

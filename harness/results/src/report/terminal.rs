@@ -181,7 +181,7 @@ fn guarantees(run_verdict: &Judgement, screen: &Screen) -> String {
 fn story(story: &Story<'_>, screen: &Screen) -> String {
     let mut text = String::new();
     if !story.incidents.is_empty() {
-        let mut table = table(&IncidentRow::HEADER, screen);
+        let mut table = table(&story.header(), screen);
         table.add_rows(story.incidents.iter().map(IncidentRow::cells));
         let _ = writeln!(text, "\nIncidents\n{}", table.trim_fmt());
     }

@@ -95,7 +95,7 @@ impl Starter<'_> {
         command.stdin(program.stdin()?);
         let placement = program.placement(self.namespace.clone(), memory);
         let (kept, stdout, stderr) =
-            Kept::start(self.spawner, placement, command, &invocation, &fate.family)
+            Kept::start(self.spawner, placement, command, &invocation, &fate.family, |_| {})
                 .with_context(|| format!("cannot start {}", program.path.display()))?;
         let pid = kept.pid();
         let outputs =

@@ -307,6 +307,7 @@ impl FaultInjector {
 
         // The plan is recorded first, so that no effect precedes its cause in the history.
         lines::record(&self.system.recorder, planned, Stage::Plan, plan(planned), None);
+        self.system.requests.announce_fault();
         // A requested fault stays out of the schedule: in a replay, the command requests it again.
         let start = if due.is_requested { None } else { self.schedule_log.fault_start() };
         // What is being broken is not healthy any more, however long that takes.

@@ -3,9 +3,6 @@
 //!
 //! It moves to a node when that is the only one which claims to lead. Otherwise it stays.
 
-mod stale;
-
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -16,7 +13,6 @@ use faultline_net::{Links, Names};
 use faultline_systems::System;
 use tokio_util::task::AbortOnDropHandle;
 
-pub(crate) use self::stale::{Response, StaleRequests};
 use crate::observer::{Leader, Observer};
 
 /// How long one wait for another leader lasts.
@@ -38,8 +34,6 @@ pub(crate) struct LeaderAddress {
 #[derive(Debug, Default)]
 struct State {
     node: Option<String>,
-    /// When the address last left each of the other nodes that have had it.
-    left: BTreeMap<String, Duration>,
 }
 
 /// Moves the address while the nodes start, because an application may need it to get ready.
@@ -98,17 +92,14 @@ impl LeaderAddress {
         self.names.iter().for_each(|names| names.set_leader(&node));
 
         let mut line = NodeLine::default();
-        state.left.remove(&node);
         if let Some(old) = state.node.replace(node.clone()) {
             line = line.detail("from", &old);
-            state.left.insert(old, self.recorder.now());
         }
         self.recorder.record(Line { node: Some(node), ..Line::note(Note::LeaderAddress, line) });
     }
 
-    /// Returns since when a former leader has not had the address.
-    fn left(&self, node: &str) -> Option<Duration> {
-        self.state().left.get(node).copied()
+    pub(crate) fn applications(&self) -> &[String] {
+        &self.applications
     }
 
     fn is_application(&self, node: &str) -> bool {

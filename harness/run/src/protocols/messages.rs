@@ -40,6 +40,8 @@ pub(super) struct Reading<'a> {
     /// The beginning of its response.
     pub(super) response: &'a [u8],
     pub(super) kinds: Vec<RequestKind>,
+    /// The first word of each statement that its last text of SQL executes or prepares.
+    pub(super) verbs: Vec<String>,
     /// Whether every message so far was understood.
     pub(super) is_complete: bool,
 }
@@ -58,7 +60,11 @@ impl Grammar {
     }
 }
 
-impl Reading<'_> {
+impl<'a> Reading<'a> {
+    pub(super) fn new(session: &'a mut Session, response: &'a [u8]) -> Self {
+        Self { session, response, kinds: Vec::new(), verbs: Vec::new(), is_complete: true }
+    }
+
     pub(super) fn add(&mut self, kind: RequestKind) {
         if self.kinds.last() != Some(&kind) {
             self.kinds.push(kind);

@@ -1,9 +1,10 @@
 //! Reads as much of HTTP/1, Redis, PostgreSQL, MySQL and ZooKeeper as it takes to name requests,
-//! and the statuses of their responses. Of Kafka, it names only the requests.
+//! and to match each with its response. Of Kafka, it names only the requests.
 //!
 //! A name has only the verb, and the path of HTTP. Arguments, headers, queries and bodies are left
 //! out, because they may hold passwords.
 
+mod dialogue;
 mod http;
 mod kafka;
 mod messages;
@@ -11,16 +12,17 @@ mod mysql;
 mod postgres;
 mod reader;
 mod redis;
+mod reply;
 mod request;
 mod sql;
-mod statuses;
 #[cfg(test)]
 mod tests;
 mod zookeeper;
 
+pub(crate) use self::dialogue::{Answer, Dialogue, Outcome, Statement};
 pub(crate) use self::reader::RequestReader;
+pub(crate) use self::reply::Reply;
 pub(crate) use self::request::{Protocol, Request};
-pub(crate) use self::statuses::{Reply, Statements, Status, statuses};
 
 fn first_word(text: &[u8]) -> String {
     let word = text.split(|byte| !byte.is_ascii_alphabetic()).find(|word| !word.is_empty());

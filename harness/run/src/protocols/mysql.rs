@@ -7,17 +7,17 @@ use super::sql::{Dialect, Text};
 
 pub(super) const GRAMMAR: Grammar = Grammar { protocol: Protocol::MySql, recognises, length, read };
 
-const HEADER_BYTES: usize = 4;
-const FULL_PACKET_BYTES: usize = HEADER_BYTES + 0xff_ffff;
+pub(super) const HEADER_BYTES: usize = 4;
+pub(super) const FULL_PACKET_BYTES: usize = HEADER_BYTES + 0xff_ffff;
 /// The first bytes of `COM_QUERY`, `COM_STMT_PREPARE`, `…_EXECUTE` and `…_CLOSE`.
-const QUERY: u8 = 0x03;
-const PREPARE: u8 = 0x16;
-const EXECUTE: u8 = 0x17;
-const CLOSE: u8 = 0x19;
+pub(super) const QUERY: u8 = 0x03;
+pub(super) const PREPARE: u8 = 0x16;
+pub(super) const EXECUTE: u8 = 0x17;
+pub(super) const CLOSE: u8 = 0x19;
 /// MariaDB's command that executes a statement for many rows.
-const BULK_EXECUTE: u8 = 0xfa;
+pub(super) const BULK_EXECUTE: u8 = 0xfa;
 /// MariaDB's number for the statement that was prepared last, perhaps in the same request.
-const LAST_PREPARED: [u8; 4] = [0xff; 4];
+pub(super) const LAST_PREPARED: [u8; 4] = [0xff; 4];
 /// The capabilities `CLIENT_COMPRESS`, `CLIENT_SSL` and `CLIENT_ZSTD_COMPRESSION_ALGORITHM`.
 const OPAQUE_CAPABILITIES: u32 = 1 << 5 | 1 << 11 | 1 << 26;
 
@@ -27,7 +27,7 @@ fn recognises(bytes: &[u8]) -> bool {
 }
 
 /// A login has the client's capabilities, its largest packet, its character set, and 19 zeros.
-fn capabilities_of_login(bytes: &[u8]) -> Option<u32> {
+pub(super) fn capabilities_of_login(bytes: &[u8]) -> Option<u32> {
     let [_, _, 0, 1, content @ ..] = bytes else { return None };
     let capabilities = u32::from_le_bytes(*content.first_chunk()?);
     (content.get(9..28)? == [0; 19]).then_some(capabilities)

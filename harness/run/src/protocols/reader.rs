@@ -12,7 +12,7 @@ use super::request::{PREPARE, Request, kind};
 use super::{http, kafka, mysql, postgres, redis, zookeeper};
 
 /// The first one that recognises a request is that of its connection.
-const GRAMMARS: [&Grammar; 5] =
+pub(super) const GRAMMARS: [&Grammar; 5] =
     [&redis::GRAMMAR, &postgres::GRAMMAR, &mysql::GRAMMAR, &zookeeper::GRAMMAR, &kafka::GRAMMAR];
 /// The most commands in the name of a pipeline. Its kinds have no limit.
 const NAMED_COMMANDS_MAX: usize = 100;
@@ -50,12 +50,7 @@ impl RequestReader {
         let mut bytes = self.unfinished.take().unwrap_or_default();
         bytes.extend(turn.request);
 
-        let mut reading = Reading {
-            session: &mut self.session,
-            response: turn.response,
-            kinds: Vec::new(),
-            is_complete: true,
-        };
+        let mut reading = Reading::new(&mut self.session, turn.response);
         let mut rest = &bytes[..];
         let end = loop {
             match grammar.split(rest) {

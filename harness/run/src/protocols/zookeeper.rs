@@ -31,7 +31,7 @@ fn recognises(bytes: &[u8]) -> bool {
 
 /// Whether a request opens a session. It has no opcode, but version 0, a zxid, a timeout, the
 /// session's id and a password of 16 bytes.
-fn is_connect(bytes: &[u8]) -> bool {
+pub(super) fn is_connect(bytes: &[u8]) -> bool {
     matches!(bytes, [0, 0, 0, 44 | 45, 0, 0, 0, 0, ..]) && bytes.get(28..32) == Some(&[0, 0, 0, 16])
 }
 

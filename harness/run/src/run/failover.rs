@@ -1,11 +1,7 @@
 //! Connects a run with the address of its leader.
 
-use checker::run_checks::commands::StaleConnections;
 use faultline_base::console::err;
-use faultline_base::recorder::Line;
 use faultline_base::sanitize;
-use faultline_spec::workload::Workload;
-use serde_json::json;
 
 use super::test_bed::TestBed;
 
@@ -15,7 +11,6 @@ impl TestBed {
         if let Some(address) = &self.leader_address {
             address.update(&self.observer);
         }
-        self.requests.note_first_command();
     }
 
     /// Says what the system file lacks, if a command may have failed to resolve `leader`. The
@@ -28,17 +23,6 @@ impl TestBed {
                 "faultline: the host name `leader` does not resolve here: {}",
                 sanitize::line(&why)
             );
-        }
-    }
-
-    /// Records the connections that stay with a former leader, if another node leads.
-    pub(super) fn record_stale_connections(&self, workload: &Workload) {
-        let Some(leader) = self.observer.sole_leader() else { return };
-        let Some(stale) = self.requests.stale_connections(&leader.node) else { return };
-        self.recorder.record(Line::nemesis(StaleConnections::F, json!(stale)));
-        // The verdict of `down` does not know whether the test has failed.
-        if workload.is_detached() {
-            err!("faultline: {}", sanitize::line(&stale));
         }
     }
 }

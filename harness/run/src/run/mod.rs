@@ -217,7 +217,6 @@ impl Run<'_> {
         let healed_at = bed.recorder.now();
         bed.heal(workload, driving, options, stop).await?;
         bed.requests.finish_census();
-        bed.record_stale_connections(workload);
 
         // Final reads. They expose lost writes that no client happened to read.
         if !stop.is_cancelled() && !bed.has_stalled(workload) {

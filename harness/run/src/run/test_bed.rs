@@ -48,6 +48,7 @@ use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
 use crate::simulation::{Simulation, SimulationSetup};
 use crate::suite::SuiteRunner;
+use crate::traffic::Traffic;
 
 /// The pause between two updates of the progress line.
 const PROGRESS_PAUSE: Duration = Duration::from_millis(250);
@@ -125,17 +126,24 @@ impl TestBed {
 
         let waiting = options.progress.then(|| show_start(system.clone()));
         let leader_address = LeaderAddress::of(&*system, &*links, &names, recorder);
-        if let Some(address) = leader_address.as_ref().filter(|_| system.suite().is_some()) {
-            requests.watch_former_leaders(address.clone());
-        }
+        // Before the nodes start, because an application among them opens its connections then.
+        let applications = leader_address.as_deref().map_or(&[][..], LeaderAddress::applications);
+        let traffic =
+            system.suite().map(|_| Traffic::start(&links, &names, applications, recorder));
+        traffic.iter().for_each(|traffic| requests.announce_connections(traffic));
         let early = leader_address.as_ref().and_then(|it| EarlyWatch::start(it, &*system, &names));
         start_nodes(&mut cluster, early, stop).await?;
         drop(waiting);
 
         let observer = Arc::new(Observer::start(&*system, &names, recorder));
         let clients = client_pool(workload, &system, &observer, recorder, &membership);
-        let runner = |suite| SuiteRunner::new(suite, workload, &cluster, directory, recorder, stop);
-        let suite = system.suite().cloned().map(runner).transpose()?;
+        if let Some(traffic) = traffic.as_ref().filter(|_| leader_address.is_some()) {
+            traffic.follow_leader(&observer);
+        }
+        let runner = |(suite, traffic)| {
+            SuiteRunner::new(suite, workload, &cluster, directory, recorder, traffic, stop)
+        };
+        let suite = system.suite().cloned().zip(traffic).map(runner).transpose()?;
 
         // From here on the injector owns the cluster, so only one task ever changes it.
         let (join_sender, joins) = mpsc::unbounded_channel();

@@ -1,17 +1,16 @@
 //! Lets the drivers go on after the heal, until each has succeeded on each of its nodes.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
-use checker::run_checks::commands::{Execution, RESPONSES, Serving, Work};
+use checker::run_checks::commands::{Execution, Serving, Work};
 use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::Command;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::responses::Phase;
 use super::{PAUSE, SuiteRunner, lock};
+use crate::traffic::Recovery;
 
 /// The name of a command, and the node that it tests.
 pub(super) type Pair = (String, Option<String>);
@@ -25,7 +24,9 @@ impl SuiteRunner {
         has_leader: bool,
         limit: Duration,
     ) {
-        lock(&self.responses).listen(&self.suite, Phase::Healed);
+        if self.awaits_drivers() {
+            self.traffic.recovery(Recovery::begin_repetition);
+        }
         nodes.retain(|node| self.suite.serving.contains(node) || self.suite.runs_in(node));
         let serving = self.serving.get_or_init(|| Serving { nodes, since: self.now(), has_leader });
         self.recorder.record(Line::nemesis(Serving::F, json!(serving)));
@@ -33,16 +34,12 @@ impl SuiteRunner {
 
         let deadline = self.recorder.slow.deadline(limit);
         let began = Instant::now();
-        let mut was_complete = false;
         while self.awaits_drivers() {
             let has_tried_all = self.has_tried_all(serving);
-            let is_complete = has_tried_all && self.has_evidence();
-            // It must hold twice in a row, because a response counts when it has stopped growing.
-            if was_complete && is_complete {
+            if has_tried_all && self.has_evidence() {
                 // A rare request that failed later would have no time to succeed.
-                return lock(&self.responses).close();
+                return self.traffic.recovery(Recovery::close);
             }
-            was_complete = is_complete;
 
             let had_their_time = deadline.has_passed() && has_tried_all;
             let is_overdue = began.elapsed() >= limit.max(2 * self.timeout);
@@ -84,40 +81,8 @@ impl SuiteRunner {
         self.work(|work| work.missing().is_some()).unwrap_or(true)
     }
 
-    pub(super) async fn keep_sampling(self: Arc<Self>) {
-        loop {
-            sleep(PAUSE).await;
-            self.sample_responses();
-        }
-    }
-
-    /// Records what the responses have shown, when the drivers have ended.
-    pub(super) fn record_responses(&self) {
-        self.sample_last_responses();
-        let responses = lock(&self.responses);
-        let value = json!({
-            "readable": responses.are_readable(),
-            "rejected": responses.rejecting_node(),
-            "changed": responses.changed_setup(),
-        });
-        self.recorder.record(Line::nemesis(RESPONSES, value));
-        if let Some(why) = responses.veto() {
-            self.prevent_pass(&why);
-        }
-    }
-
-    /// Samples twice, because a response counts when it has stopped growing.
-    pub(super) fn sample_last_responses(&self) {
-        self.sample_responses();
-        self.sample_responses();
-    }
-
-    fn sample_responses(&self) {
-        lock(&self.responses).sample(|| self.recorder.first_fault().is_some());
-    }
-
     fn has_evidence(&self) -> bool {
-        !self.lacks_work() && !lock(&self.responses).are_incomplete()
+        !self.lacks_work() && !self.traffic.recovery(|it| it.is_incomplete())
     }
 
     /// Whether each command has begun and ended on each of its nodes since they were ready.

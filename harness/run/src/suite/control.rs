@@ -163,7 +163,7 @@ impl SuiteRunner {
         let (mut program, placement) = self.program(command, node, 0)?;
         let file = suite.sdk.attach(&mut program, CONTROL.into(), Some(Execution::default()))?;
         let mut processes =
-            Processes::start(&suite.spawner, &program, placement, &Family::default())?;
+            Processes::start(&suite.spawner, &program, placement, &Family::default(), |_| {})?;
         let deadline = Instant::now() + self.control_limit(command);
         let status = processes.wait(|| Instant::now() > deadline || self.interrupt.is_cancelled());
         processes.finish(|| true);

@@ -11,8 +11,8 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::responses::Phase;
-use super::{SuiteRunner, lock};
+use super::SuiteRunner;
+use crate::traffic::Recovery;
 
 /// Commands that several clients take turns with.
 struct Pool {
@@ -34,8 +34,7 @@ struct Deck {
 impl SuiteRunner {
     /// Starts drivers until `stop`, and waits for those that still run.
     pub(crate) async fn drive(self: Arc<Self>, seed: u64, stop: CancellationToken) {
-        lock(&self.responses).listen(&self.suite, Phase::BeforeFaults);
-        let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
+        self.traffic.recovery(Recovery::begin);
         let _idle = AbortOnDropHandle::new(tokio::spawn(self.clone().record_idle_times()));
         let mut clients = JoinSet::new();
         // Drivers share one pool, and the `anytime_` commands have another.

@@ -11,10 +11,11 @@ use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::{Command, Prefix};
 use tokio::sync::oneshot;
 
-use super::outcome::{Circumstances, is_load_error};
+use super::outcome::{Circumstances, Exposure, error_pattern, is_load_error};
 use super::process::Processes;
 use super::{Group, SuiteRunner, lock};
 use crate::cluster::Host;
+use crate::traffic::Reach;
 
 /// The most commands that have ended and still have background processes.
 const LINGERING_MAX: usize = 32;
@@ -56,6 +57,13 @@ impl Job {
         // A node may be ready when the execution ends, and not have been when it began.
         self.runner.extend_grace_period();
 
+        let id = execution.id;
+        self.runner.traffic.begin_execution(id, self.node.as_deref());
+        self.start_and_follow(execution, done);
+        self.runner.traffic.end_execution(id);
+    }
+
+    fn start_and_follow(&self, mut execution: Execution, done: oneshot::Sender<End>) {
         let started = self.host.family.join(|| self.start(&execution));
         (execution.end, execution.status) = match started {
             Some(Ok((processes, file))) => return self.follow(processes, file, done),
@@ -83,7 +91,9 @@ impl Job {
         let place = node.map(|node| format!(" on {node}")).unwrap_or_default();
         let name = format!("`{}`{place}", self.command.name);
         let file = suite.sdk.attach(&mut program, name, Some(execution.clone()))?;
-        let started = Processes::start(&suite.spawner, &program, placement, &self.host.family);
+        let announce = |pid| self.runner.traffic.note_process(execution.id, node, pid);
+        let started =
+            Processes::start(&suite.spawner, &program, placement, &self.host.family, announce);
         Ok((started.inspect_err(|_| suite.sdk.detach(file))?, file))
     }
 
@@ -118,7 +128,13 @@ impl Job {
         };
 
         // Classify its end, and record it.
-        (execution.end, execution.status) = self.classify(status, &execution);
+        let exposure = self.exposure(&execution);
+        (execution.end, execution.status) = self.classify(status, &execution, exposure);
+        execution.was_untouched = execution.end == End::Failed && exposure == Exposure::Untouched;
+        if execution.end == End::Failed && runner.rules.may_tolerate(status, exposure) {
+            execution.end = End::Disturbed;
+            execution.needs_info_output = Some(error_pattern(&execution.output));
+        }
         if self.failed_for_lack_of_fault(status, &execution) {
             execution.end = End::Tolerated;
             execution.in_incident = None;
@@ -133,6 +149,27 @@ impl Job {
         // What `first` starts may serve the whole run.
         self.end_background_processes(&mut processes, || prefix != Prefix::First && is_late());
         runner.suite.sdk.detach(file);
+    }
+
+    /// Says whether a fault can have reached an execution that has just ended.
+    fn exposure(&self, execution: &Execution) -> Exposure {
+        let runner = &self.runner;
+        // A driver that has requested a fault asserts how the system behaves during it.
+        if execution.in_incident != Some(true) || execution.requested_fault {
+            return Exposure::NoIncident;
+        }
+        // Drivers follow each other closely, so one of them starts just before each heal. Beside
+        // the cluster, no fault can reach it until it connects.
+        let first_contact = runner.traffic.first_contact(execution.id);
+        let start = first_contact.filter(|_| self.node.is_none()).unwrap_or(execution.began);
+        match runner.traffic.reach(execution.id) {
+            _ if runner.has_had_fault_since(start) => Exposure::Reached,
+            Reach::Troubled => Exposure::Reached,
+            Reach::Untouched => Exposure::Untouched,
+            // A node that is not ready yet is known to turn clients away.
+            _ if lock(&runner.grace_period).was_disturbed(execution) => Exposure::Reached,
+            Reach::Unseen | Reach::Unread => Exposure::Unknown,
+        }
     }
 
     /// Faults are refused after `duration`, so a driver that asks for one then may exit with an
@@ -178,7 +215,12 @@ impl Job {
 
     /// Decides how an execution has ended, and describes that. Without a `status`, the harness gave
     /// up waiting for it.
-    fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {
+    fn classify(
+        &self,
+        status: Option<ExitStatus>,
+        execution: &Execution,
+        exposure: Exposure,
+    ) -> (End, String) {
         let runner = &self.runner;
         if self.host.family.ending().is_some() {
             return (End::Killed, KILLED_WITH_NODE.into());
@@ -194,8 +236,7 @@ impl Job {
         let circumstances = Circumstances {
             // A final command is not exempt if the system serves.
             may_lose_connection: self.command.prefix.meets_faults() || runner.lacks_work(),
-            // A driver that has requested a fault asserts how the system behaves during it.
-            in_incident: execution.in_incident == Some(true) && !execution.requested_fault,
+            exposure,
             had_disk_error: execution.had_disk_error,
             is_intercepted: self.host.calls.is_some(),
             may_be_limited: runner.limits_files && self.node.is_some(),

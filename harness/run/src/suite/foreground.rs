@@ -16,6 +16,7 @@ use tokio::task::spawn_blocking;
 use super::SuiteRunner;
 use super::outcome::is_load_error;
 use super::output::Output;
+use crate::traffic::Recovery;
 
 /// How long a test may clean up after SIGTERM.
 const GRACE: Duration = Duration::from_secs(2);
@@ -31,7 +32,9 @@ impl SuiteRunner {
             let command = self.suite.with(&[Prefix::Test])[0];
             let mut execution = self.journal().begin(0, command, None);
             let mut output = Output::default();
+            self.traffic.recovery(Recovery::begin);
             let status = self.run_session(command, &execution, limit, owns_output, &mut output);
+            self.finish_traffic();
             execution.output = ESCAPES.replace_all(&output.text(), "").into();
             execution.has_ok_output = self.rules.shows_work(&execution.output);
             (execution.end, execution.status) = match status {
@@ -71,6 +74,7 @@ impl SuiteRunner {
         let (mut streams, theirs) = Streams::open(owns_output)?;
         let mut session =
             Session::start(&self.suite.spawner, placement, program.session_command(), theirs)?;
+        self.traffic.note_process(execution.id, None, session.pid());
 
         let mut relay_until = |session: &mut Session, must_stop: &dyn Fn() -> bool| loop {
             // Output is read last, so it is complete after an exit.

@@ -1,7 +1,7 @@
-//! Decides whether an execution ran in the *grace period* of its command, in which
-//! `drivers_may_fail: during-incidents` allows it to fail.
+//! Decides whether an execution ran during an incident of its command. Only then can
+//! `drivers_may_fail: during-incidents` allow it to fail, and only if a fault can have reached it.
 //!
-//! The grace period begins with a fault, and lasts until the command has succeeded again on each of
+//! The incident begins with a fault, and lasts until the command has succeeded again on each of
 //! its nodes: n2 may serve while n1 still replays its log. It does not depend on the rate of
 //! successes, so a system that stays slow is not tolerated for longer.
 
@@ -29,6 +29,11 @@ impl GracePeriod {
         if Some(known.start) <= self.disturbed {
             *known = execution.began..now;
         }
+    }
+
+    /// Whether an execution began before the faults had ended and the nodes were back.
+    pub(super) fn was_disturbed(&self, execution: &Execution) -> bool {
+        self.disturbed >= Some(execution.began)
     }
 
     /// Whether it overlaps an execution that has just ended.

@@ -20,10 +20,7 @@ impl SuiteRunner {
     pub(super) async fn record_idle_times(self: Arc<Self>) {
         // Within a node, the traffic of commands looks like that of the node.
         let are_outside = self.suite.commands.iter().all(|command| command.nodes.is_empty());
-        let mut tap = Tap::default();
-        if !are_outside || tap.listen().is_err() {
-            return;
-        }
+        let Some(Ok(tap)) = are_outside.then(Tap::open) else { return };
         let mut last: Option<Duration> = None;
         let mut was_probing = false;
         loop {

@@ -13,7 +13,6 @@ mod outcome;
 mod output;
 mod process;
 mod requesters;
-mod responses;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -32,16 +31,16 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use tokio_util::task::TaskTracker;
 
 use self::after_heal::Pair;
 use self::execution::Job;
 use self::grace_period::GracePeriod;
 use self::journal::Journal;
 use self::outcome::Rules;
-use self::responses::{Phase, Responses};
 use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
 use crate::on_demand::Access;
+use crate::traffic::Traffic;
 
 /// How long background processes may go on after the last command of their group.
 const BACKGROUND_GRACE: Duration = Duration::from_secs(3);
@@ -83,7 +82,7 @@ pub(crate) struct SuiteRunner {
     /// The pairs of command and node that no client has begun since then.
     untried: Mutex<BTreeSet<Pair>>,
     grace_period: Mutex<GracePeriod>,
-    responses: Mutex<Responses>,
+    traffic: Arc<Traffic>,
     /// How commands reach the run, if it has a socket.
     pub(crate) access: OnceLock<Access>,
 }
@@ -127,6 +126,7 @@ impl SuiteRunner {
         cluster: &Cluster,
         directory: &RunDirectory,
         recorder: &Arc<Recorder>,
+        traffic: Arc<Traffic>,
         stop: &CancellationToken,
     ) -> anyhow::Result<Arc<Self>> {
         let log =
@@ -162,7 +162,7 @@ impl SuiteRunner {
             serving: OnceLock::new(),
             untried: Mutex::default(),
             grace_period: Mutex::default(),
-            responses: Mutex::default(),
+            traffic,
             access: OnceLock::new(),
         }))
     }
@@ -184,12 +184,7 @@ impl SuiteRunner {
 
     /// Runs the first commands. Returns whether the run can go on.
     pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
-        lock(&self.responses).listen(&self.suite, Phase::First);
-        let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
-        let can_go_on = self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await;
-        self.sample_last_responses();
-        lock(&self.responses).close();
-        can_go_on
+        self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
     }
 
     /// Notes that an execution has requested a fault, and whether the faults were over by then.
@@ -226,7 +221,7 @@ impl SuiteRunner {
             if must_kill_early { DRIVER_GRACE.min(self.timeout) } else { self.timeout + PAUSE };
         let in_time = timeout(limit, &mut ended).await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
-        self.record_responses();
+        self.finish_traffic();
         match in_time {
             Ok(result) => result,
             Err(_) => ended.await,
@@ -378,6 +373,11 @@ impl SuiteRunner {
         Ok((program, placement))
     }
 
+    /// Whether a fault has been active at some time since this one.
+    fn has_had_fault_since(&self, time: u64) -> bool {
+        self.recorder.has_active_fault() || self.recorder.last_fault() >= Some(time)
+    }
+
     /// Extends the grace period if a fault is active, or a node is not back from one.
     fn extend_grace_period(&self) {
         let are_nodes_back = self.hosts.are_all_running()
@@ -389,6 +389,12 @@ impl SuiteRunner {
             let disturbed_until = if has_healed { last_fault } else { self.now() };
             grace_period.note_disturbance(disturbed_until);
         }
+    }
+
+    /// Records what the traffic has shown. An application that was cut short may not have had the
+    /// time to recover.
+    fn finish_traffic(&self) {
+        self.traffic.finish(!self.interrupt.is_cancelled());
     }
 
     /// Records why the suite cannot pass.

@@ -6,9 +6,12 @@ use std::sync::LazyLock;
 
 use checker::nemesis::ProcessEnd;
 use checker::run_checks::commands::End;
+use faultline_base::sanitize::secrets;
 use faultline_spec::workload::{MayFail, Suite};
 use regex::{Regex, RegexBuilder};
 
+/// So much of an error goes into the pattern that is suggested for it.
+const PATTERN_CHARS_MAX: usize = 100;
 /// How the programs that start a command begin their errors.
 const STARTERS: [&str; 3] = ["faultline guard: ", "faultline intercept: ", "faultline enter: "];
 
@@ -48,6 +51,28 @@ pub(super) fn error_line(output: &str) -> &str {
     found.or_else(|| lines().next_back()).unwrap_or_default()
 }
 
+/// Returns a regular expression for the error in an output, whatever its numbers are.
+pub(super) fn error_pattern(output: &str) -> String {
+    static NUMBER: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new("[0-9]+").expect("it is well-formed"));
+    let error =
+        String::from_iter(error_line(&secrets::masked(output)).chars().take(PATTERN_CHARS_MAX));
+    NUMBER.replace_all(&regex::escape(&error), r"\d+").into()
+}
+
+/// Whether a fault can have reached an execution.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Exposure {
+    #[default]
+    NoIncident,
+    /// It ran while a fault was active, or one of its requests had trouble.
+    Reached,
+    /// It ran later in an incident, and each of its requests got a result.
+    Untouched,
+    /// It ran later in an incident, and its requests could not be read.
+    Unknown,
+}
+
 /// What the workload says about outcomes.
 pub(super) struct Rules {
     may_fail_in_incidents: bool,
@@ -61,7 +86,7 @@ pub(super) struct Rules {
 pub(super) struct Circumstances {
     /// Whether `info_exits` and `info_output` apply.
     pub(super) may_lose_connection: bool,
-    pub(super) in_incident: bool,
+    pub(super) exposure: Exposure,
     pub(super) had_disk_error: bool,
     pub(super) is_intercepted: bool,
     /// Whether a fault may have limited its open files.
@@ -87,6 +112,12 @@ impl Rules {
 
     pub(super) fn shows_work(&self, output: &str) -> bool {
         self.ok_output.as_ref().is_some_and(|pattern| pattern.is_match(output))
+    }
+
+    /// Whether a failure would be tolerated if its requests had shown trouble, and they may have.
+    pub(super) fn may_tolerate(&self, status: Option<ExitStatus>, exposure: Exposure) -> bool {
+        let has_exited = status.is_some_and(|it| ProcessEnd::from(it).signal().is_none());
+        self.may_fail_in_incidents && exposure == Exposure::Unknown && has_exited
     }
 
     /// Returns how a command ended, also in words.
@@ -144,7 +175,7 @@ impl Rules {
         if given.may_lose_connection && is_declared {
             return (End::Tolerated, "");
         }
-        if self.may_fail_in_incidents && given.in_incident && !has_crashed {
+        if self.may_fail_in_incidents && given.exposure == Exposure::Reached && !has_crashed {
             return (End::Tolerated, " during an incident");
         }
         // A signal can interrupt an intercepted file operation, which it cannot on a real disk.
@@ -186,15 +217,30 @@ mod tests {
     }
 
     #[test]
-    fn drivers_may_fail_only_during_an_incident_and_may_not_crash() {
+    fn drivers_may_fail_only_if_a_fault_has_reached_them_and_may_not_crash() {
         let drivers_may_fail = Some(MayFail::DuringIncidents);
         let rules = Rules::of(&Suite { drivers_may_fail, ..Suite::default() });
-        let end = |status, in_incident| {
-            let given = Circumstances { in_incident, ..Circumstances::default() };
+        let end = |status, exposure| {
+            let given = Circumstances { exposure, ..Circumstances::default() };
             rules.classify(ExitStatus::from_raw(status), "", given).0
         };
-        assert_eq!(end(1 << 8, true), End::Tolerated);
-        assert_eq!([end(1 << 8, false), end(11, true)], [End::Failed; 2]);
+        assert_eq!(end(1 << 8, Exposure::Reached), End::Tolerated);
+        assert_eq!(end(11, Exposure::Reached), End::Failed);
+        for exposure in [Exposure::NoIncident, Exposure::Untouched, Exposure::Unknown] {
+            assert_eq!(end(1 << 8, exposure), End::Failed);
+            let may_tolerate =
+                |status| rules.may_tolerate(Some(ExitStatus::from_raw(status)), exposure);
+            assert_eq!(
+                (may_tolerate(1 << 8), may_tolerate(11)),
+                (exposure == Exposure::Unknown, false)
+            );
+        }
+    }
+
+    #[test]
+    fn suggested_pattern_matches_the_error_with_other_numbers() {
+        let pattern = error_pattern("Traceback\nOSError: [Errno 104] reset by 10.0.0.1\n");
+        assert!(Regex::new(&pattern).unwrap().is_match("OSError: [Errno 104] reset by 10.0.0.23"));
     }
 
     #[test]

@@ -43,10 +43,12 @@ impl Processes {
         program: &Program,
         placement: Placement,
         family: &Family,
+        before_program: impl FnOnce(u32),
     ) -> anyhow::Result<Self> {
         let (mut command, invocation) = program.kept_command();
         command.stdin(program.stdin()?);
-        let (kept, stdout, stderr) = Kept::start(spawner, placement, command, &invocation, family)?;
+        let (kept, stdout, stderr) =
+            Kept::start(spawner, placement, command, &invocation, family, before_program)?;
         let pipes: Vec<OwnedFd> = vec![stdout.into(), stderr.into()];
         pipes.iter().try_for_each(|pipe| ioctl_fionbio(pipe, true))?;
         Ok(Self {

@@ -32,6 +32,10 @@ const CONNECTIONS_MAX: usize = 100_000;
 pub trait Selector: Debug + Send + Sync {
     /// Is called once for each request that has arrived whole, when its response begins.
     fn select(&self, connection: Connection<'_>, turn: Turn<'_>) -> Option<Replacement>;
+
+    /// Is called when a client asks for a connection, before its server learns of that. So the
+    /// client still has its socket.
+    fn note_opening(&self, _client: &str, _ends: [SocketAddrV4; 2]) {}
 }
 
 /// The connection of a request.
@@ -128,6 +132,11 @@ impl Interceptor {
         } else if tcp.has(SYN) {
             self.watched.remove(&forth);
             self.endings.remove(&forth);
+            if let Some((selector, (client, _))) =
+                self.selector.as_ref().zip(self.names.get(&at.logical))
+            {
+                selector.note_opening(client, forth);
+            }
         } else if let Some(ending) = self.endings.get_mut(&forth) {
             ending.read_client(tcp, now, out);
             // A client that has given up must not keep its server waiting until the delay ends.

@@ -9,31 +9,35 @@ fn send(from: &mut TcpStream, to: &mut TcpStream, parts: &[&str]) {
     }
 }
 
-fn sample_of_a_conversation() -> Vec<(Vec<u8>, Vec<u8>)> {
-    let mut tap = Tap::default();
-    tap.listen().unwrap();
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    let mut server = listener.accept().unwrap().0;
-    send(&mut server, &mut client, &["greeting"]);
-    for (request, response) in [("put", "ok"), ("get", "value")] {
-        send(&mut client, &mut server, &[request, "more"]);
-        send(&mut server, &mut client, &[response, "more"]);
-    }
-    let exchanges = [tap.sample(), tap.sample()].concat();
-    assert!(exchanges.iter().all(|it| it.client == client.local_addr().unwrap().port()));
-    exchanges.into_iter().map(|it| (it.request, it.response)).collect()
-}
-
 #[test]
-fn tap_pairs_the_beginnings_of_requests_and_responses() {
-    isolated("tap::tap_pairs_the_beginnings_of_requests_and_responses", || {
-        let expected = [("putmore", "okmore"), ("getmore", "valuemore")];
-        assert_eq!(sample_of_a_conversation(), expected.map(|(a, b)| (a.into(), b.into())));
+fn tap_shows_each_byte_of_a_connection_once() {
+    isolated("tap::tap_shows_each_byte_of_a_connection_once", || {
+        let tap = Tap::open().unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let mut server = listener.accept().unwrap().0;
+        send(&mut server, &mut client, &["greeting"]);
+        send(&mut client, &mut server, &["put", "more"]);
+        drop(server);
+        assert_eq!(client.read(&mut [0]).unwrap(), 0);
+
+        let mut streams = Streams::new(Ipv4Addr::LOCALHOST);
+        let mut events = Vec::new();
+        tap.read(|packet| {
+            streams.add(packet, &mut |_, event| match event {
+                StreamEvent::Opened { .. } => {}
+                StreamEvent::Data(side, data) => {
+                    events.push(format!("{side:?} {}", data.escape_ascii()));
+                }
+                other => events.push(format!("{other:?}")),
+            });
+        });
+        let expected = "Accepted, Server greeting, Client put, Client more, Finished(Server)";
+        assert_eq!(events.join(", "), expected);
     });
 }
 
 #[test]
 fn tap_does_not_read_the_network_of_the_machine() {
-    assert_eq!(sample_of_a_conversation(), []);
+    assert!(Tap::open().is_err());
 }

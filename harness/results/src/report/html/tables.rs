@@ -42,7 +42,9 @@ pub(super) fn incidents(story: &Story<'_>, verdict: Verdict) -> String {
         let remarks = format!("<b class=\"{class}\">{remarks}</b>");
         vec![number, at, faults, leader, writes, gap(row.incident.read_gap_ns), remarks]
     };
-    let header = ["incident", "#at", "fault", "leader", "#writes stopped", "#reads stopped", ""];
+    let [.., outage, _] = story.header();
+    let outage = format!("#{outage}");
+    let header = ["incident", "#at", "fault", "leader", &outage, "#reads stopped", ""];
     let rows = Vec::from_iter(story.incidents.iter().map(row));
     if rows.is_empty() {
         return String::new();

@@ -5,12 +5,10 @@
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, SocketAddrV4};
-use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use anyhow::Context;
 use checker::nemesis::{FaultLine, Note};
-use checker::run_checks::commands::StaleConnections;
 use faultline_base::calls::Call;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize;
@@ -21,8 +19,8 @@ use faultline_spec::plan::CLIENTS;
 use super::census::Census;
 use super::selection::SeenNames;
 use super::{ActiveFault, NAME_CHARS_MAX};
-use crate::leader_address::{LeaderAddress, Response, StaleRequests};
 use crate::protocols::{Reply, Request, RequestReader};
+use crate::traffic::Traffic;
 
 /// The most requests that are recorded for an operation after it has lost a response.
 const LATER_REQUESTS_MAX: usize = 50;
@@ -34,6 +32,8 @@ const PROGRAMS_MAX: usize = 100;
 pub(crate) struct RequestWatch {
     recorder: Arc<Recorder>,
     state: Mutex<State>,
+    /// Set if the run has test commands.
+    traffic: OnceLock<Arc<Traffic>>,
 }
 
 #[derive(Debug, Default)]
@@ -47,22 +47,18 @@ struct State {
     /// By the addresses of client and server.
     connections: BTreeMap<[SocketAddrV4; 2], ConnectionState>,
     owners: SocketOwners,
-    /// None unless test commands can use the address of the leader.
-    stale: Option<StaleRequests>,
 }
 
 #[derive(Debug, Default)]
 struct ConnectionState {
     reader: RequestReader,
-    /// When it had its first request.
-    opened: Duration,
     /// Whether it belongs to each program that was looked at, by pid.
     is_of_program: BTreeMap<u32, bool>,
 }
 
 impl RequestWatch {
     pub(crate) fn new(recorder: Arc<Recorder>) -> Arc<Self> {
-        Arc::new(Self { recorder, state: Mutex::default() })
+        Arc::new(Self { recorder, state: Mutex::default(), traffic: OnceLock::new() })
     }
 
     /// Starts to watch, unless it has. That slows the switch, so most runs never do.
@@ -88,19 +84,16 @@ impl RequestWatch {
         self.recorder.record(Line::note(Note::Requests, line));
     }
 
-    /// Starts to look for requests that go to a former leader.
-    pub(crate) fn watch_former_leaders(&self, address: Arc<LeaderAddress>) {
-        self.state().stale = Some(StaleRequests::new(address));
+    /// Tells the record of the traffic about each new connection, so that it finds the owner.
+    pub(crate) fn announce_connections(&self, traffic: &Arc<Traffic>) {
+        self.traffic.get_or_init(|| traffic.clone());
     }
 
-    /// Notes that the requests so far were not those of an application.
-    pub(crate) fn note_first_command(&self) {
-        self.state().stale.iter_mut().for_each(StaleRequests::note_first_command);
-    }
-
-    /// Returns the connections that still go to a predecessor of this leader.
-    pub(crate) fn stale_connections(&self, leader: &str) -> Option<StaleConnections> {
-        self.state().stale.as_ref()?.summary(leader)
+    /// Tells the record of the traffic that a fault of any kind begins.
+    pub(crate) fn announce_fault(&self) {
+        if let Some(traffic) = self.traffic.get() {
+            traffic.note_fault();
+        }
     }
 
     pub(super) fn add_fault(&self, fault: ActiveFault) {
@@ -124,7 +117,7 @@ impl Selector for RequestWatch {
     fn select(&self, connection: Connection<'_>, turn: Turn<'_>) -> Option<Replacement> {
         let (server, client) = connection.link;
         let mut state = self.state();
-        let request = state.name(connection, turn, self.recorder.now());
+        let request = state.name(connection, turn);
         let mut calls = self.recorder.calls.open();
         state.maybe_count(connection, &request, &calls);
 
@@ -151,22 +144,24 @@ impl Selector for RequestWatch {
         self.record(Note::ResponseLost, server, line.detail("of", fault));
         Some(replacement)
     }
+
+    fn note_opening(&self, client: &str, ends: [SocketAddrV4; 2]) {
+        if let Some(traffic) = self.traffic.get() {
+            traffic.note_opening(client, ends);
+        }
+    }
 }
 
 impl State {
     /// Names a request.
-    fn name(&mut self, connection: Connection<'_>, turn: Turn<'_>, now: Duration) -> Request {
+    fn name(&mut self, connection: Connection<'_>, turn: Turn<'_>) -> Request {
         let (server, _) = connection.link;
         let own = self.connections.entry(connection.ends).or_default();
         if connection.is_new {
-            *own = ConnectionState { opened: now, ..ConnectionState::default() };
+            *own = ConnectionState::default();
         }
         let request = own.reader.read(turn);
 
-        if let Some(stale) = &mut self.stale {
-            let error = Reply::read(request.protocol, turn.response).and_then(|reply| reply.code);
-            stale.add(Response { connection, opened: own.opened, request: &request, error });
-        }
         self.seen.entry(server.clone()).or_default().add(&request);
         request
     }
@@ -233,7 +228,7 @@ fn line_of(request: &Request, turn: Turn<'_>) -> FaultLine {
     let name = sanitize::shortened(&request.name, NAME_CHARS_MAX);
     let line = FaultLine::default().name(&name).is_read(request.is_read());
     match Reply::read(request.protocol, turn.response) {
-        Some(Reply { words, is_error, .. }) => {
+        Some(Reply { words, is_error }) => {
             line.status(&sanitize::shortened(&words, NAME_CHARS_MAX)).is_error(is_error)
         }
         None => line,

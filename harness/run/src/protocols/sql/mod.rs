@@ -24,6 +24,8 @@ const LEADING_WORDS: usize = 2;
 #[derive(Clone, Debug)]
 pub(super) struct Text {
     kinds: Vec<RequestKind>,
+    /// The first word of each statement.
+    verbs: Vec<String>,
     /// Whether it is known where each statement begins.
     is_complete: bool,
 }
@@ -51,12 +53,8 @@ impl Text {
             statements.truncate(1);
         }
         let kinds = statements.iter().flat_map(|words| kinds_of_statement(words, dialect));
-        Self { kinds: kinds.collect(), is_complete }
-    }
-
-    /// Returns the first word of the first statement.
-    pub(super) fn verb(&self) -> String {
-        self.kinds.first().map(|kind| kind.name.clone()).unwrap_or_default()
+        let verbs = statements.iter().filter_map(|words| words.first().cloned());
+        Self { kinds: kinds.collect(), verbs: verbs.collect(), is_complete }
     }
 }
 
@@ -64,11 +62,19 @@ impl Prepared {
     pub(super) fn remove(&mut self, name: &[u8]) {
         self.0.remove(name);
     }
+
+    /// Gives a text a second name.
+    pub(super) fn copy(&mut self, name: &[u8], other: &[u8]) {
+        if let Some(text) = self.0.get(name).filter(|_| self.0.len() < STATEMENTS_MAX) {
+            self.0.insert(other.into(), text.clone());
+        }
+    }
 }
 
 impl Reading<'_> {
     pub(super) fn execute(&mut self, text: &Text) {
         self.is_complete &= text.is_complete;
+        self.verbs.clone_from(&text.verbs);
         for kind in &text.kinds {
             self.add(kind.clone());
         }
@@ -76,6 +82,7 @@ impl Reading<'_> {
 
     pub(super) fn prepare(&mut self, name: &[u8], text: Text) {
         self.session.has_prepared = true;
+        self.verbs.clone_from(&text.verbs);
         let Prepared(texts) = &mut self.session.prepared;
         if texts.len() < STATEMENTS_MAX || texts.contains_key(name) {
             texts.insert(name.into(), text);
@@ -85,7 +92,9 @@ impl Reading<'_> {
     pub(super) fn execute_prepared(&mut self, name: &[u8]) {
         let text = match self.session.prepared.0.get(name) {
             Some(text) => text.clone(),
-            None => Text { kinds: vec![kind(EXECUTE)], is_complete: false },
+            None => {
+                Text { kinds: vec![kind(EXECUTE)], verbs: vec![EXECUTE.into()], is_complete: false }
+            }
         };
         self.execute(&text);
     }
@@ -110,7 +119,7 @@ mod tests {
     use super::*;
 
     fn names(text: &str, dialect: Dialect) -> String {
-        let Text { kinds, is_complete } = Text::read(text.as_bytes(), dialect);
+        let Text { kinds, is_complete, .. } = Text::read(text.as_bytes(), dialect);
         let names = Vec::from_iter(kinds.into_iter().map(|kind| kind.name)).join(" ");
         if is_complete { names } else { names + " ?" }
     }

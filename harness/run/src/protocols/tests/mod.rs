@@ -6,6 +6,7 @@ mod samples;
 use faultline_base::random::{Random, stream};
 use faultline_net::Turn;
 
+pub(super) use self::samples::unescape;
 use self::samples::{Connection, Sample, connections};
 use super::{Request, RequestReader};
 
@@ -50,7 +51,7 @@ fn read(reader: &mut RequestReader, request: &[u8], response: &[u8]) -> Request 
     reader.read(Turn { request, is_truncated: false, response })
 }
 
-fn cases(default: u64) -> u64 {
+pub(super) fn cases(default: u64) -> u64 {
     std::env::var("FAULTLINE_CASES").map_or(default, |count| count.parse().unwrap())
 }
 

@@ -71,7 +71,7 @@ fn sample(text: &'static str) -> Sample {
     Sample { names, messages: lines.map(unescape).collect(), response: unescape(response) }
 }
 
-fn unescape(line: &str) -> Vec<u8> {
+pub(in crate::protocols) fn unescape(line: &str) -> Vec<u8> {
     let mut parts = line.trim().split("\\x");
     let mut bytes = Vec::from(parts.next().unwrap());
     for part in parts {

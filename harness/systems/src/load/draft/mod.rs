@@ -117,7 +117,10 @@ impl Draft {
         let schedule = self.schedule();
         if kind == "commands" {
             let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n  \
-                drivers_may_fail: during-incidents   # so check the data in `eventually`\n";
+                drivers_may_fail: during-incidents   # only if a fault can have reached them\n  \
+                # An allowed failure can hide lost data, so check the data again in the end.\n  \
+                # Let tests note acknowledged writes in $FAULTLINE_SHARED, and read all back.\n  \
+                eventually: [[pytest, tests]]   # replace it too; it runs after the last fault\n";
             let has_commands = self.file.as_ref().is_some_and(SystemFile::has_commands);
             let drivers = if has_commands { "" } else { example };
             return format!(

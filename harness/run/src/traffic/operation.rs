@@ -1,0 +1,53 @@
+//! Who sent which statement to which node, when, and what came back.
+
+use std::time::Duration;
+
+use crate::protocols::{Answer, Outcome};
+
+/// The kind of an attempt to connect.
+pub(super) const CONNECT: &str = "connect";
+/// A request hangs once it has waited so long. At any moment, some are simply on their way.
+pub(super) const HANG: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug)]
+pub(super) struct Operation<'a> {
+    pub(super) sender: &'a Sender,
+    pub(super) node: &'a str,
+    /// When its connection was opened, which also identifies that.
+    pub(super) opened: Duration,
+    pub(super) answer: Answer,
+    pub(super) ended: Duration,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Sender {
+    Execution(u64),
+    /// A program outside the run, through a published port.
+    Outside,
+    /// Some process in a node in which commands run, on its loopback interface.
+    Within(String),
+    /// A node that cannot lead. It may be an application, or a part of the system.
+    Node(String),
+}
+
+impl Operation<'_> {
+    pub(super) fn began(&self) -> Duration {
+        self.answer.statement.began
+    }
+
+    pub(super) fn is_connect(&self) -> bool {
+        self.answer.statement.kinds == [CONNECT]
+    }
+
+    /// Whether the client waited in vain for a response that was due.
+    pub(super) fn is_unanswered(&self) -> bool {
+        matches!(self.answer.outcome, Outcome::TimedOut | Outcome::Hanging)
+            && !self.answer.statement.may_block
+    }
+
+    /// Whether it was refused, reset, timed out or got a server error.
+    pub(super) fn is_trouble(&self) -> bool {
+        self.is_unanswered()
+            || matches!(self.answer.outcome, Outcome::ServerError(_) | Outcome::Broken)
+    }
+}

@@ -7,6 +7,9 @@ use faultline_net::{Side, StreamEvent};
 use super::operation::CONNECT;
 use crate::protocols::{Answer, Dialogue, Outcome, Statement};
 
+/// A client that has accepted so many answers is still reading.
+const LATE_MAX: usize = 10_000;
+
 #[derive(Debug)]
 pub(super) struct Connection {
     pub(super) opened: Duration,
@@ -50,7 +53,7 @@ impl Connection {
             StreamEvent::Gone => return self.end(&Outcome::Broken),
         }
         let mut answers = self.dialogue.answers();
-        if self.client_left.is_some() {
+        if self.client_left.is_some() && self.late.len() < LATE_MAX {
             self.late.append(&mut answers);
         }
         answers
@@ -69,6 +72,11 @@ impl Connection {
     /// Returns when the oldest request began whose response is due.
     pub(super) fn waiting_since(&self) -> Option<Duration> {
         if self.is_connecting { Some(self.opened) } else { self.dialogue.waiting_since() }
+    }
+
+    /// Returns how long the client has waited for a response that is still due.
+    pub(super) fn waited(&self, now: Duration) -> Duration {
+        self.waiting_since().map_or_default(|since| self.waited_until(now).saturating_sub(since))
     }
 
     fn note_server_left(&mut self, now: Duration) -> Vec<Answer> {

@@ -1,11 +1,11 @@
-//! The record of what an application sent and got (`docs/own-tests.md`).
+//! The record of what an application sent and got (`docs/traffic.md`).
 //!
 //! A tap copies the packets at the application's end of the network, after the faults have had
 //! their effect. `record.rs` reads them once, into *operations*, and three questions are put to
 //! those:
 //!
 //! * `reach.rs`: can a fault have reached this execution of a command?
-//! * `recovery.rs`: which kinds of request have not recovered?
+//! * `recovery/`: which kinds of request have not recovered?
 //! * `waits.rs`: how long did the application wait, and what did a former leader acknowledge?
 //!
 //! Each keeps only sums, so the memory does not grow with the traffic. Probes use the same network,

@@ -8,6 +8,8 @@ use crate::protocols::{Answer, Outcome};
 pub(super) const CONNECT: &str = "connect";
 /// A request hangs once it has waited so long. At any moment, some are simply on their way.
 pub(super) const HANG: Duration = Duration::from_secs(1);
+/// No client has a shorter timeout. A request that was given up sooner has ended with its program.
+pub(super) const TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug)]
 pub(super) struct Operation<'a> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::operation::{Operation, Sender};
+use super::operation::{Operation, Sender, TIMEOUT_MIN};
 use crate::protocols::Outcome;
 
 /// What the requests of an execution show. Each variant outweighs those before it.
@@ -54,7 +54,9 @@ impl Executions {
     }
 
     pub(super) fn add(&mut self, operation: &Operation<'_>) {
+        let is_cut_short = operation.ended < operation.began() + TIMEOUT_MIN;
         let shown = match operation.answer.outcome {
+            _ if operation.is_unanswered() && is_cut_short => Reach::Untouched,
             _ if operation.is_trouble() => Reach::Troubled,
             Outcome::Unread => Reach::Unread,
             _ => Reach::Untouched,

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::lock;
-use super::operation::{Operation, Sender};
+use super::operation::{Operation, Sender, TIMEOUT_MIN};
 use super::owners::Owners;
 use super::reach::{Executions, Reach};
 use super::recovery::Recovery;
@@ -102,7 +102,7 @@ impl Record {
 
     pub(super) fn reach(&self, execution: u64) -> Reach {
         let mut own = self.open.values().filter(|open| self.is_of(open, execution));
-        if own.any(|open| open.connection.waiting_since().is_some()) {
+        if own.any(|open| open.connection.waited(self.now) >= TIMEOUT_MIN) {
             return Reach::Troubled;
         }
         self.executions.reach(execution)

@@ -300,9 +300,47 @@ fn late_response_counts_unless_the_client_has_gone() {
         let mut scene = Scene::new();
         let connection = scene.connect(1);
         scene.send(connection, "GET");
+        scene.wait(SECOND);
         scene.add(connection, StreamEvent::Finished(Side::Client));
         scene.add(connection, StreamEvent::Data(Side::Server, b":1\r\n"));
         scene.add(connection, end);
         assert_eq!(scene.record.reach(1), reach);
     }
+}
+
+#[test]
+fn request_that_is_merely_on_its_way_excuses_no_failure() {
+    for (time, reach) in [(Duration::ZERO, Reach::Untouched), (SECOND, Reach::Troubled)] {
+        let mut scene = Scene::new();
+        let connection = scene.call(1, &["GET $-1"]);
+        scene.send(connection, "PING");
+        scene.wait(time);
+        assert_eq!(scene.record.reach(1), reach);
+        scene.add(connection, StreamEvent::Reset(Side::Client));
+        assert_eq!(scene.record.reach(1), reach);
+    }
+}
+
+#[test]
+fn kind_that_waited_long_before_any_fault_may_do_so_afterwards() {
+    let mut scene = Scene::new();
+    let old = scene.call(1, &["GET :1"]);
+    scene.send(old, "GET");
+    scene.wait(2 * SECOND);
+    scene.restart();
+    scene.add(old, StreamEvent::Reset(Side::Server));
+    let new = scene.connect(1);
+    scene.send(new, "GET");
+    scene.wait(2 * SECOND);
+    assert_eq!(scene.required(), []);
+}
+
+#[test]
+fn failure_on_the_leader_is_not_blamed_on_a_later_failover() {
+    let mut scene = Scene::new();
+    scene.call(1, &["DEL :1"]);
+    scene.restart();
+    scene.call(1, &["DEL -OOM"]);
+    scene.fail_over(&["n2"]);
+    assert_eq!(Vec::from_iter(scene.required().iter().map(|it| it.since)), [None]);
 }

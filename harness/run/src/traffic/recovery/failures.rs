@@ -22,6 +22,8 @@ struct Attempts {
     requests: usize,
     /// When their connections were opened.
     connections: BTreeSet<Duration>,
+    /// When the last of them began.
+    last: Duration,
     /// The sum of their lengths.
     waited: Duration,
 }
@@ -38,6 +40,7 @@ impl Failures {
         }
         let attempts = self.0.entry(key).or_default();
         attempts.requests += 1;
+        attempts.last = attempts.last.max(operation.began());
         attempts.waited += operation.ended.saturating_sub(operation.began());
         if attempts.connections.len() < CONNECTIONS_MAX {
             attempts.connections.insert(operation.opened);
@@ -59,7 +62,8 @@ impl Failures {
     pub(super) fn summary(&self, kind: &str, course: &Course) -> Option<Unrecovered> {
         let ((node, outcome), attempts) = self.certain().max_by_key(|(_, it)| it.requests)?;
         let has_tried_others = self.certain().any(|((node, _), _)| course.replaced(node).is_none());
-        let since = course.replaced(node).filter(|_| !has_tried_others);
+        // A node that has lost the lead only later was the right one to ask.
+        let since = course.replaced(node).filter(|at| !has_tried_others && *at <= attempts.last);
         let stayed = attempts.connections.range(..since.unwrap_or_default()).count();
         Some(Unrecovered {
             kind: kind.into(),

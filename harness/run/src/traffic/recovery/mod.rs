@@ -16,7 +16,7 @@ use checker::run_checks::commands::Unrecovered;
 
 use self::failures::Failures;
 use self::kind::Kind;
-use super::operation::{CONNECT, Operation, Sender};
+use super::operation::{CONNECT, HANG, Operation, Sender};
 use super::situation::Course;
 use crate::protocols::Outcome;
 
@@ -35,6 +35,7 @@ type Key = (Option<String>, String);
 pub(crate) struct Recovery {
     phase: Phase,
     now: Duration,
+    first_fault: Option<Duration>,
     /// When the requests began to count, unless a fault keeps them from it.
     due: Option<Duration>,
     /// Earlier requests do not count, because drivers get time to try again.
@@ -86,6 +87,7 @@ impl Recovery {
     /// Each kind has to work again after a failover, and after a change of the faults.
     pub(super) fn advance(&mut self, now: Duration, due: Option<Duration>, has_changed: bool) {
         self.now = now;
+        self.first_fault = self.first_fault.or_else(|| has_changed.then_some(now));
         let has_moved = std::mem::replace(&mut self.due, due) != due;
         if (has_moved || has_changed) && self.phase == Phase::Faults {
             self.kinds.values_mut().for_each(|kind| kind.is_back = false);
@@ -115,6 +117,10 @@ impl Recovery {
         let is_lost = operation.answer.statement.is_write
             && operation.answer.outcome == Outcome::Ok
             && course.is_deposed(operation.node);
+        let calm_until = self.first_fault.unwrap_or(Duration::MAX).min(operation.ended);
+        if operation.began() + HANG <= calm_until {
+            self.note_blocking(client.as_deref(), operation);
+        }
         for (name, outcome) in self.outcomes(operation) {
             let Some(kind) = self.kind((client.clone(), name.into())) else { continue };
             if is_early {
@@ -219,6 +225,14 @@ impl Recovery {
             self.succeeded.insert(request);
         }
         is_known
+    }
+
+    fn note_blocking(&mut self, client: Option<&str>, operation: &Operation<'_>) {
+        for name in &operation.answer.statement.kinds {
+            if let Some(kind) = self.kind((client.map(String::from), name.clone())) {
+                kind.may_block = true;
+            }
+        }
     }
 
     fn note_unreached(&mut self, operation: &Operation<'_>, course: &Course) {

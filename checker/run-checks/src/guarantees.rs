@@ -98,7 +98,10 @@ fn refused_rollback(history: &History, turn: &Turn<'_>) -> Option<Violation> {
     let plans = lines.clone().filter(|line| line.value["upgrade"]["to"] == "original");
     let rollbacks = Vec::from_iter(plans.map(|plan| &plan.fault));
     for line in lines.filter(|line| rollbacks.contains(&&line.fault)) {
-        let Some(refusal) = FaultLine::of(line).nodes().find(|it| it.did_not_start().is_some())
+        let mut nodes = FaultLine::of(line).nodes();
+        // One that was awaited in vain may only be slow.
+        let Some(refusal) =
+            nodes.find(|it| it.did_not_start().is_some_and(|it| it.waited_ns().is_none()))
         else {
             continue;
         };

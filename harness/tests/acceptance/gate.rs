@@ -99,7 +99,7 @@ fn new_gate_of_the_reference_node_has_every_guarantee_of_a_cluster() {
     for nodes in ["3", "4", "5"] {
         let file = format!("{nodes}.yaml");
         check(&place, &["new", &file, "--nodes", nodes], 0, &[]);
-        assert_eq!(place.read(&file).matches("\n  - ").count(), 9, "{}", place.read(&file));
+        assert_eq!(place.read(&file).matches("\n  - ").count(), 10, "{}", place.read(&file));
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History, Stage};
 use checker_base::nemesis::Effect::{DisturbsCalls, ReplacesNodes};
+use checker_base::nemesis::Note;
 use checker_base::nemesis::{FaultLine, NodeLine};
 use checker_timeline::faults::{by_fault, is_disk_stall};
 use checker_timeline::symptoms::{Process, Processes, Symptom};
@@ -53,6 +54,10 @@ impl<'a> Disks<'a> {
         let mut disks = Self::default();
         for event in history.nemesis() {
             for line in FaultLine::of(event).nodes() {
+                // A node that joins again has left its damaged files behind.
+                if let Some(node) = line.node().filter(|_| Note::NodeWiped.is(event)) {
+                    disks.damage.insert((node, processes.incarnation(line)), None);
+                }
                 let (Some(fault), Some(node)) = (event.fault.as_deref(), line.node()) else {
                     continue;
                 };

@@ -52,7 +52,8 @@ impl FaultInjector {
             cluster.kill(node).await?;
         }
         if cluster.has_data(node) {
-            let nodes = vec![NodeLine::new(node).aside(&cluster.set_data_aside(node)?)];
+            let line = NodeLine::new(node).incarnation(cluster.incarnation(node));
+            let nodes = vec![line.aside(&cluster.set_data_aside(node)?)];
             self.system
                 .recorder
                 .record(Line::note(Note::NodeWiped, FaultLine::default().nodes(nodes)));

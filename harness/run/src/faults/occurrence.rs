@@ -152,10 +152,6 @@ impl OccurrenceTask {
         occurrence: &Occurrence,
         wait: &RecoveryWait,
     ) -> Option<Duration> {
-        // Nobody knows then which faults leave a majority.
-        if self.events.membership.has_given_up() {
-            return None;
-        }
         let began = Instant::now();
         if !occurrence.after_start && !self.has_recovered(wait, self.recovery(wait)).await {
             return None;
@@ -165,7 +161,8 @@ impl OccurrenceTask {
             let _ = timeout(wait.limit, self.events.targets_write(occurrence)).await;
         }
         look_at_list(&self.events.system, &self.events.membership).await;
-        Some(began.elapsed())
+        // After a change of members that was given up, nobody knows which faults leave a majority.
+        (!self.events.membership.has_given_up()).then(|| began.elapsed())
     }
 
     /// After the last turn of a gate, no further rule would notice a node that does not return.

@@ -74,9 +74,9 @@ impl Connection {
         if self.is_connecting { Some(self.opened) } else { self.dialogue.waiting_since() }
     }
 
-    /// Returns how long the client has waited for a response that is still due.
+    /// Returns for how long a response has been due.
     pub(super) fn waited(&self, now: Duration) -> Duration {
-        self.waiting_since().map_or_default(|since| self.waited_until(now).saturating_sub(since))
+        self.waiting_since().map_or_default(|since| now.saturating_sub(since))
     }
 
     fn note_server_left(&mut self, now: Duration) -> Vec<Answer> {

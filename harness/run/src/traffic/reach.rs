@@ -53,8 +53,8 @@ impl Executions {
         self.0.get(&execution)?.first_contact
     }
 
-    pub(super) fn add(&mut self, operation: &Operation<'_>) {
-        let is_cut_short = operation.ended < operation.began() + TIMEOUT_MIN;
+    pub(super) fn add(&mut self, operation: &Operation<'_>, now: Duration) {
+        let is_cut_short = now < operation.began() + TIMEOUT_MIN;
         let shown = match operation.answer.outcome {
             _ if operation.is_unanswered() && is_cut_short => Reach::Untouched,
             _ if operation.is_trouble() => Reach::Troubled,

@@ -192,7 +192,7 @@ impl Record {
     }
 
     fn add_operation(&mut self, operation: &Operation<'_>) {
-        self.executions.add(operation);
+        self.executions.add(operation, self.now);
         self.recovery.add(operation, &self.course);
         if matches!(operation.sender, Sender::Node(_)) {
             return;

@@ -104,7 +104,7 @@ impl<'a> FileOperator<'a> {
         if !membership.has_left(node) {
             bail!("{node} may still be a member, so it must not lose its data");
         }
-        if self.rules.has_list() && self.is_listed(MemberChange::Remove, node).await.is_err() {
+        if self.rules.has_list() && self.await_list().await?.contains(node) {
             // The system may have taken it back by itself.
             self.remove(node).await?;
         }
@@ -185,6 +185,16 @@ impl<'a> FileOperator<'a> {
         let leader = self.actions.observer.leader().map(|leader| leader.node);
         let other = others.iter().cycle().nth(attempt / 2).cloned();
         leader.filter(|_| attempt % 2 == 1).or(other).context("no other voter is left")
+    }
+
+    async fn await_list(&self) -> anyhow::Result<Members> {
+        let retry = self.retry();
+        loop {
+            match refresh(&self.actions.system, &self.actions.membership).await {
+                Ok(members) => return Ok(members),
+                Err(why) => retry.wait(&why, PAUSE).await?,
+            }
+        }
     }
 
     async fn await_listing(&self, node: &str) -> anyhow::Result<()> {

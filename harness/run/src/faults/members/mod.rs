@@ -261,7 +261,7 @@ mod tests {
         check(&replace("n1", "n2"), Err("n2 votes already"));
         check(&Members::Add(node("n5")), Ok((&[1, 2, 3, 5], &[4])));
         check(&Members::Remove(node("n3")), Ok((&[1, 2], &[4])));
-        check(&Members::Remove(Target::All), Err("one node is meant, not 3"));
+        check(&Members::Remove(Target::All), Err("one node is meant, not 4"));
     }
 
     #[test]

@@ -15,8 +15,8 @@ const RECENT: usize = 10;
 #[derive(Debug, Default)]
 pub(super) struct Kind {
     has_worked: bool,
-    /// Whether it has waited long without any fault, as a long poll does.
-    pub(super) may_block: bool,
+    /// How often it has waited long without any fault, as a long poll does.
+    pub(super) long_waits: usize,
     early: Early,
     /// Whether it has been served since the last heal or failover.
     pub(super) is_back: bool,
@@ -91,7 +91,8 @@ impl Kind {
     }
 
     pub(super) fn add_failure(&mut self, operation: &Operation<'_>, counts: bool) {
-        let waits_as_usual = self.may_block && operation.is_unanswered();
+        let usually_waits = self.long_waits > 0 && 2 * self.long_waits >= self.early.count;
+        let waits_as_usual = usually_waits && operation.is_unanswered();
         if counts && !self.is_back && !waits_as_usual {
             self.failures.add(operation);
         }

@@ -230,7 +230,7 @@ impl Recovery {
     fn note_blocking(&mut self, client: Option<&str>, operation: &Operation<'_>) {
         for name in &operation.answer.statement.kinds {
             if let Some(kind) = self.kind((client.map(String::from), name.clone())) {
-                kind.may_block = true;
+                kind.long_waits += 1;
             }
         }
     }

@@ -38,7 +38,7 @@ fn error_of_shape_shows_the_keys_and_an_example() {
         ("kill: { node: any }", "starve: any", "(example: `starve: { cpu: 5%, node: leader }`"),
         ("kill: { node: any }", "kill", "(example: `one_of: [kill: leader, "),
         ("kill: { node: any }", "partition: ring", "the shapes of a partition are one, minority,"),
-        ("for: 2s", "crash: leader", "needs, partition, packets,"),
+        ("for: 2s", "crash: leader", "needs, per_node, partition, packets,"),
         ("    for: 2s\n", "", "missing key `for` (example: `faults: [{ at: 2s, for: 3s, "),
         ("duration: 30s\n", "", "missing key `duration` (example: `duration: 30s`"),
         ("  rate: 500/s\n", "", "(example: `clients: { count: 5, rate: 100/s }`"),

@@ -133,10 +133,10 @@ fn invalid_targets_and_process_faults_are_rejected() {
 #[test]
 fn invalid_membership_changes_are_rejected() {
     let fault = |spoilt: &str, expected: &str| check("kill: { node: any }", spoilt, expected);
-    fault("members: { promote: follower }", "17:18: name the new voter, such as n4");
+    fault("members: { promote: follower }", "17:18: name the new voter, such as n4 or `any spare`");
     fault(
         "members: { replace: leader }",
-        "17:18: expected one of `demote`, `promote`, `remove`, or `replace` with `by`",
+        "17:18: expected one of `add`, `remove`, `demote`, `promote`, or `replace` with `by`",
     );
     fault("members: { promote: n9 }", "17:29: there is no node n9: the nodes are n1 to n5");
     fault("members: { demote: all }", "17:28: the target must be a single node");

@@ -20,8 +20,8 @@ pub(crate) fn scope_among(all: &[Value], own: usize, layout: &Layout) -> Scope {
     if roles.is_empty() { scope } else { scope.with("roles", roles) }
 }
 
-/// Reduces `nodes`, `peers` and `roles` to the present members and the node `own`. One that is being
-/// replaced will return, so only a joining node does not see it.
+/// Reduces `nodes`, `peers` and `roles` to the present members and the node `own`. One that is
+/// being replaced will return, so only a joining node does not see it.
 pub(crate) fn among_members(scope: &Scope, own: &str, membership: &Membership) -> Scope {
     let Some(Value::Array(mut all)) = scope.value("nodes") else { return scope.clone() };
     let layout = membership.layout();

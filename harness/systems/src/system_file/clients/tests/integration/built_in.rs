@@ -122,9 +122,10 @@ pub(super) fn scopes(
     let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems").join(name);
     let common = Scope::default().with("with", &system.with).with("here", here).with("run", run);
     let node = |(files, number): (PathBuf, usize)| {
+        let address = own_address();
         json!({
-            "name": format!("n{number}"), "number": number, "address": own_address(),
-            "host": own_address(),
+            "name": format!("n{number}"), "number": number, "address": address, "host": address,
+            "generation": 0,
             "data": files.join("data"), "files": files, "incarnation": 1, "joins": false,
         })
     };

@@ -93,7 +93,9 @@ impl Cluster {
 
     /// Asks the first node to add or remove a member.
     pub(super) async fn change(&self, change: MemberChange, node: usize) -> Result<String, String> {
-        let scope = self.scopes[0].clone().with("member", self.scopes[node].value("node"));
+        let mut member = self.scopes[node].value("node").unwrap();
+        member["joins"] = (change == MemberChange::Add).into();
+        let scope = self.scopes[0].clone().with("member", member);
         self.file.members.as_ref().unwrap().change(change, &mut self.requester(), scope).await
     }
 

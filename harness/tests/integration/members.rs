@@ -12,7 +12,9 @@ fn etcd([old, new]: [&str; 2], faults: &[&str]) -> Option<Place> {
         return None;
     }
     let place = Place::new();
-    place.file("system.yaml", &SYSTEM.replace(old, new));
+    // Its other clients need files beside it.
+    let (registers, _) = SYSTEM.split_once("  set-full:").unwrap();
+    place.file("system.yaml", &registers.replace("[rw-register]", "[]").replace(old, new));
     let rules = faults.iter().map(|fault| format!("{{ after: recovery, for: 1s, {fault} }}"));
     let workload = format!(
         "system: {{ file: system.yaml, nodes: 4, members: 3 }}

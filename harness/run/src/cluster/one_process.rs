@@ -57,7 +57,8 @@ impl Cluster {
         let main = process.pid();
         let mut sidecars = process.sidecars().map(|(_, sidecar)| sidecar);
         let program = sidecars.find(|it| family.pids_of(*it).contains(pid)).unwrap_or(main);
-        let (node, name) = (node.into(), name.into());
+        let node = node.into();
+        let name = name.into();
         Ok(NamedProcess { node, name, pids, main, program, namesakes, family })
     }
 

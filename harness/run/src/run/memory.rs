@@ -32,7 +32,8 @@ impl MemoryWatch {
             return None;
         }
         let file = LineFile::create(&run.join(FILE)).ok()?;
-        let (hosts, recorder) = (hosts.clone(), recorder.clone());
+        let hosts = hosts.clone();
+        let recorder = recorder.clone();
         let (_stop, stopped) = mpsc::channel();
         let thread = std::thread::Builder::new().name("memory".into());
         thread.spawn(move || measure(&hosts, &recorder, file, &stopped)).ok()?;

@@ -194,7 +194,8 @@ impl Traffic {
         }
 
         let tap = Arc::new(network.within(Tap::open)?);
-        let (traffic, own) = (Arc::downgrade(self), Arc::downgrade(&tap));
+        let traffic = Arc::downgrade(self);
+        let own = Arc::downgrade(&tap);
         std::thread::Builder::new()
             .name("tap".into())
             .spawn(move || keep_reading(&traffic, &own))?;

@@ -170,7 +170,8 @@ impl Record {
             open.sender = execution.or_else(|| node.cloned().map(Sender::Node));
         }
         let Some(sender) = &open.sender else { return false };
-        let (opened, ended) = (open.connection.opened, open.connection.waited_until(self.now));
+        let opened = open.connection.opened;
+        let ended = open.connection.waited_until(self.now);
         for answer in answers {
             self.add_operation(&Operation { sender, node: &open.node, opened, answer, ended });
         }

@@ -32,7 +32,8 @@ pub(crate) struct NameServer {
 impl NameServer {
     pub(crate) fn start(namespace: &Namespace, names: &Arc<Names>) -> io::Result<Self> {
         let socket = Arc::new(namespace.within(bind)?);
-        let (shared, names) = (socket.clone(), names.clone());
+        let shared = socket.clone();
+        let names = names.clone();
         let thread = std::thread::Builder::new().name("names".into());
         Ok(Self { socket, thread: Some(thread.spawn(move || serve(&shared, &names))?) })
     }

@@ -111,7 +111,8 @@ impl Recovery {
             self.note_unreached(operation, course);
         }
 
-        let (number, counts) = (self.early_responses, self.counts(operation));
+        let number = self.early_responses;
+        let counts = self.counts(operation);
         let compares_results = self.phase == Phase::Repetition && client.is_none();
         // The new leader does not get such a write, so it is no success.
         let is_lost = operation.answer.statement.is_write

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker_base::history::History;
+use checker_base::history::{Access, History};
 use checker_base::report::CheckReport;
 use checker_base::text::{counted, name};
 use checker_base::verdict::Verdict;
@@ -38,11 +38,11 @@ pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport
     }
 
     let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
-    let detail = format!("{all} operations succeeded: {}", each.join(", "));
+    let detail = format!("{} succeeded: {}", counted(all, "operation"), each.join(", "));
     CheckReport::new(NAME, Verdict::Valid, detail)
 }
 
-/// Like [`check`], and at least one write must have succeeded if any was tried.
+/// Like [`check`], and at least one write and one read must have succeeded if any was tried.
 pub fn check_with_writes(
     history: &History,
     expected: &BTreeMap<String, u64>,
@@ -52,13 +52,30 @@ pub fn check_with_writes(
     if report.verdict != Verdict::Valid {
         return report;
     }
-    let Some(count) = writes.all_in_vain() else {
-        return report;
+    let (kind, count) = match (writes.all_in_vain(), reads_in_vain(writes)) {
+        (Some(count), _) => ("write", count),
+        (None, Some(count)) => ("read", count),
+        (None, None) => return report,
     };
-    let tried = counted(count, "write");
+    let tried = counted(count, kind);
     let error = commonest_error(history);
-    let detail = format!("no write succeeded ({tried} tried), so the result is unknown{error}");
+    let detail = format!("no {kind} succeeded ({tried} tried), so the result is unknown{error}");
     CheckReport::new(NAME, Verdict::Unknown, detail)
+}
+
+/// Returns the number of reads if there are some, and only blind writes have succeeded. Those are
+/// consistent in any order. The writes of a custom object may return its state.
+fn reads_in_vain(writes: &Writes<'_>) -> Option<usize> {
+    let mut tried = 0;
+    for (f, count) in writes.history.counts() {
+        match Access::of(&f) {
+            Access::Store | Access::Extend => {}
+            _ if count.ok > 0 => return None,
+            Access::Read => tried += count.fail + count.info,
+            _ => {}
+        }
+    }
+    (tried > 0 && writes.object.is_none()).then_some(tried as usize)
 }
 
 /// Quotes the error that most operations ended with, which often shows what is wrong.
@@ -77,12 +94,30 @@ fn commonest_error(history: &History) -> String {
 #[cfg(test)]
 mod tests {
     use checker_base::fixtures::history as recorded;
+    use checker_base::models::Model;
 
     use super::*;
 
     fn history(ok: u64) -> History {
         let each = |n: u64| [(2 * n, "0 invoke read null"), (2 * n + 1, "0 ok read 1")];
         recorded(&(0..ok).flat_map(each).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn history_whose_reads_all_failed_proves_nothing() {
+        for (end, verdict) in
+            [("1 info read null", Verdict::Unknown), ("1 ok read 1", Verdict::Valid)]
+        {
+            let history = &recorded(&[
+                (0, "0 invoke write 1"),
+                (1, "0 ok write 1"),
+                (2, "1 invoke read null"),
+                (3, end),
+            ]);
+            let initial = &Default::default();
+            let writes = Writes { history, model: Model::Register, object: None, initial };
+            assert_eq!(check_with_writes(history, &BTreeMap::new(), &writes).verdict, verdict);
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@
 
 use std::io;
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -16,7 +17,7 @@ use tokio::sync::oneshot;
 
 use crate::ledger::Ledger;
 use crate::processes::namespace::FirstProcess;
-use crate::processes::{Boot, Family, Machine, Memory, Places, Visitor};
+use crate::processes::{Boot, Family, Hiding, Machine, Memory, Places, Visitor};
 use crate::resolver::use_name_server;
 
 /// Where a process starts. By default it sees what the harness sees.
@@ -25,6 +26,8 @@ pub struct Placement {
     pub network: Option<Arc<Namespace>>,
     /// The memory of a node, and where its files appear.
     pub memory: Option<(Arc<Memory>, Places)>,
+    /// Directories that appear empty to a process outside the nodes.
+    pub hidden: Vec<PathBuf>,
 }
 
 /// A request to the thread, with the channel for its reply.
@@ -121,7 +124,7 @@ impl Spawner {
 
     /// Starts a process in a network namespace, or in that of the harness.
     pub fn spawn_in(&self, network: Option<Arc<Namespace>>, command: Command) -> io::Result<Child> {
-        self.spawn_at(Placement { network, memory: None }, command)
+        self.spawn_at(Placement { network, ..Placement::default() }, command)
     }
 
     /// Starts a process in the namespaces of a node.
@@ -181,16 +184,22 @@ fn serve(
     visitor: Option<&Visitor>,
 ) -> bool {
     let mut is_closed = false;
+    let mut hiding = Hiding::default();
     for request in queue {
         match request {
-            Request::Spawn(mut command, Placement { network, memory }, reply) => {
+            Request::Spawn(mut command, Placement { network, memory, hidden }, reply) => {
                 if let Some((memory, _)) = &memory {
                     memory.machine().prepare(&mut command);
                 }
                 let mut spawn = || within(network.as_deref(), home, || command.spawn());
-                let _ = reply.send(match visitor.zip(memory) {
-                    Some((visitor, (memory, place))) => visitor.within(&memory, &place, spawn),
-                    None => spawn(),
+                let _ = reply.send(match (visitor, memory) {
+                    (Some(visitor), Some((memory, place))) => {
+                        visitor.within(&memory, &place, spawn)
+                    }
+                    (Some(visitor), None) if !hidden.is_empty() => {
+                        hiding.within(visitor, &hidden, spawn)
+                    }
+                    _ => spawn(),
                 });
             }
             Request::CreateMachine(boot, reply) => {

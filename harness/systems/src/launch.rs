@@ -111,7 +111,8 @@ impl Program {
         let place = Places::new(|path| {
             self.container.as_ref().map_or_else(|| path.into(), |it| it.on_host(path))
         });
-        Placement { network, memory: memory.map(|memory| (memory.clone(), place)) }
+        let memory = memory.map(|memory| (memory.clone(), place));
+        Placement { network, memory, hidden: Vec::new() }
     }
 
     /// Returns the user, the executable and the arguments. For a container and for intercepted file

@@ -24,6 +24,9 @@ use self::view::View;
 use crate::processes::User;
 use crate::spawner::Spawner;
 
+const ROOT: &str = "root";
+const CHANGES: &str = "changes";
+
 #[derive(Debug)]
 pub struct PrivateRoot {
     node_directory: PathBuf,
@@ -57,9 +60,14 @@ impl PrivateRoot {
 
     /// Returns where a node has an absolute path of the host.
     pub fn path(node_directory: &Path, on_host: &Path) -> PathBuf {
-        let mut path = node_directory.join("root");
+        let mut path = node_directory.join(ROOT);
         path.extend(on_host.components().skip(1));
         path
+    }
+
+    /// Lists the directories in which a node has files of the host.
+    pub fn directories(node_directory: &Path) -> [PathBuf; 2] {
+        [node_directory.join(ROOT), node_directory.join(CHANGES)]
     }
 
     /// Provides a directory of the host for a program and its arguments, and returns its path.

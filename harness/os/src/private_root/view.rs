@@ -11,12 +11,10 @@ use procfs::MountEntry;
 use rustix::fs::{Access, AtFlags, CWD, StatxFlags, XattrFlags, access, setxattr, statx};
 use rustix::mount::{MountFlags, mount_remount};
 
-use super::{PrivateRoot, has_link};
+use super::{CHANGES, PrivateRoot, has_link};
 use crate::overlay::Overlay;
-use crate::processes::{User, attach, clone_mounts, sha256};
+use crate::processes::{User, VIEW_NAME, attach, clone_mounts, sha256};
 
-/// What `/proc/mounts` calls a view.
-const NAME: &str = "faultline-view";
 /// So many directories of other groups are made writable. Each costs time at the start of a node.
 const FOREIGN_DIRECTORIES_MAX: usize = 1_000;
 
@@ -46,7 +44,7 @@ impl View {
             top: top.into(),
             identity: identity(top)?,
             mount_point: PrivateRoot::path(node_directory, top),
-            changes: node_directory.join("changes").join(name),
+            changes: node_directory.join(CHANGES).join(name),
         })
     }
 
@@ -68,8 +66,13 @@ impl View {
         let is_new = !self.changes.exists();
         let work = self.changes.with_extension("work");
         self.create_directories(directory, &work)?;
-        let overlay =
-            Overlay { name: NAME, lower, upper: &self.changes, work: &work, is_volatile: true };
+        let overlay = Overlay {
+            name: VIEW_NAME,
+            lower,
+            upper: &self.changes,
+            work: &work,
+            is_volatile: true,
+        };
         if let Err(error) = overlay.mount(&self.mount_point) {
             let _ = fs::remove_dir_all(work);
             if is_new {
@@ -149,7 +152,7 @@ fn foreign_directories(directory: &Path) -> Vec<PathBuf> {
 /// Lists the mount points below a directory, but not the views of a run around this one.
 pub(super) fn mounts_below(directory: &Path) -> Vec<PathBuf> {
     let mounts: Vec<MountEntry> = proc::read(std::process::id(), "mounts").unwrap_or_default();
-    let (views, others): (Vec<_>, Vec<_>) = mounts.iter().partition(|it| it.fs_spec == NAME);
+    let (views, others): (Vec<_>, Vec<_>) = mounts.iter().partition(|it| it.fs_spec == VIEW_NAME);
     let mut points = Vec::from_iter(others.iter().map(|it| PathBuf::from(&it.fs_file)));
     points.retain(|point| point.starts_with(directory) && point != directory);
     points.retain(|point| !views.iter().any(|view| point.starts_with(&view.fs_file)));

@@ -3,6 +3,7 @@
 mod caller;
 mod family;
 mod free_command;
+mod hiding;
 pub mod kernel;
 mod machine;
 mod memory;
@@ -20,6 +21,7 @@ pub use netns::open_files;
 pub use self::caller::caller;
 pub use self::family::Family;
 pub use self::free_command::{FreeCommand, Ran};
+pub(crate) use self::hiding::{Hiding, VIEW_NAME};
 pub use self::machine::{Boot, Machine};
 pub use self::memory::Memory;
 pub(crate) use self::own_directory::attach;

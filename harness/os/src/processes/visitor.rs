@@ -47,24 +47,20 @@ impl Visitor {
 
     /// Calls a function that moves this thread into other namespaces, and moves it back.
     pub(super) fn returning<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-        let ipc = self.namespace("ipc")?;
-        let mounts = self.namespace("mnt")?;
-        let uts = self.namespace("uts")?;
-        let root = self.entry("root", OFlags::PATH)?;
-        let current = self.entry("cwd", OFlags::PATH)?;
-        let go_back = || -> io::Result<()> {
-            enter(&ipc)?;
-            enter(&uts)?;
-            enter(&mounts)?;
-            fchdir(&root)?;
-            chroot(".")?;
-            // An ordinary user may have been started in a directory that it cannot enter.
-            let _ = fchdir(&current);
-            Ok(())
-        };
-        go_back()?; // Do not leave if there is no way back.
+        let home = self.position()?;
+        home.enter()?; // Do not leave if there is no way back.
         let result = call();
-        go_back().and(result)
+        home.enter().and(result)
+    }
+
+    pub(super) fn position(&self) -> io::Result<Position> {
+        Ok(Position {
+            ipc: self.namespace("ipc")?,
+            mounts: self.namespace("mnt")?,
+            uts: self.namespace("uts")?,
+            root: self.entry("root", OFlags::PATH)?,
+            current: self.entry("cwd", OFlags::PATH)?,
+        })
     }
 
     pub(super) fn namespace(&self, kind: &str) -> io::Result<OwnedFd> {
@@ -73,6 +69,29 @@ impl Visitor {
 
     fn entry(&self, name: &str, flags: OFlags) -> io::Result<OwnedFd> {
         Ok(openat(&self.0, name, flags | OFlags::CLOEXEC, Mode::empty())?)
+    }
+}
+
+/// The namespaces, the root and the current directory of a thread.
+#[derive(Debug)]
+pub(super) struct Position {
+    ipc: OwnedFd,
+    mounts: OwnedFd,
+    uts: OwnedFd,
+    root: OwnedFd,
+    current: OwnedFd,
+}
+
+impl Position {
+    pub(super) fn enter(&self) -> io::Result<()> {
+        enter(&self.ipc)?;
+        enter(&self.uts)?;
+        enter(&self.mounts)?;
+        fchdir(&self.root)?;
+        chroot(".")?;
+        // An ordinary user may have been started in a directory that it cannot enter.
+        let _ = fchdir(&self.current);
+        Ok(())
     }
 }
 

@@ -99,7 +99,8 @@ impl Handler {
             "there is no node `{node}`: use {}, `leader` or `{CLIENTS}`",
             names.join(", ")
         );
-        let in_network = || Placement { network: self.links.namespace_of(&node), memory: None };
+        let in_network =
+            || Placement { network: self.links.namespace_of(&node), ..Placement::default() };
         Ok(self.system.site(&node).unwrap_or_else(|| (Program::default(), in_network())))
     }
 }

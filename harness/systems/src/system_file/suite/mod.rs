@@ -1,6 +1,7 @@
 //! The user's own tests: which commands a run has, how each one starts, and their SDK records.
 
 mod catalog;
+mod copies;
 mod data;
 mod template;
 
@@ -44,6 +45,8 @@ pub struct InstalledSuite {
     /// The name of the template, if the commands are those of one.
     pub template: Option<String>,
     launcher: Launcher,
+    /// The absolute path of the run directory.
+    run: PathBuf,
     scopes: Arc<BTreeMap<String, Scope>>,
     /// The nodes that serve clients.
     pub serving: Vec<String>,
@@ -67,6 +70,7 @@ impl InstalledSuite {
             spawner: setup.spawner.clone(),
             template: None,
             launcher: nodes.launcher().clone(),
+            run: setup.directory.path().canonicalize()?,
             scopes: nodes.scopes(),
             serving: layout.serving(),
         };
@@ -215,7 +219,10 @@ impl InstalledSuite {
                 program.directory.get_or_insert_with(|| self.sdk.shared());
             }
         }
-        let placement = program.placement(site.namespace, site.memory.as_ref());
+        let mut placement = program.placement(site.namespace, site.memory.as_ref());
+        if node.is_none() {
+            placement.hidden = copies::in_sight_of(&program, &self.run);
+        }
         Ok((program, placement))
     }
 

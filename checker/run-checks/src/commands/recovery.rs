@@ -43,12 +43,14 @@ pub enum Failure {
     NoResponse,
     /// They were writes, which a node accepted although another one had taken over.
     FormerLeader,
+    /// They hung or did not connect, and the application sent no write afterwards.
+    NoWrite,
 }
 
 impl Suite<'_> {
     /// Adds a violation if the application has stayed with a former leader.
     pub(super) fn check_recovery(&self, findings: &mut Findings) {
-        let stayed = Vec::from_iter(self.required().filter(|it| it.since.is_some()));
+        let stayed = Vec::from_iter(self.required().filter(|it| it.has_missed_failover()));
         let Some(first) = stayed.first() else { return };
         let mut facts = Vec::from_iter(stayed.iter().map(|it| format!("{}.", it.change())));
         facts.push(
@@ -63,7 +65,7 @@ impl Suite<'_> {
 
     /// Lists the other kinds of request that had to recover.
     pub(super) fn missing_recovery(&self) -> impl Iterator<Item = String> {
-        self.required().filter(|it| it.since.is_none()).map(Unrecovered::to_string)
+        self.required().filter(|it| !it.has_missed_failover()).map(Unrecovered::to_string)
     }
 
     /// Returns the clearest sign that the application has stayed with a former leader.
@@ -79,6 +81,12 @@ impl Suite<'_> {
 impl Unrecovered {
     /// The name of its lines.
     pub const F: &str = "unrecovered";
+
+    /// Whether it is certain that another node would have served the application. One that sent no
+    /// further write may have had none.
+    fn has_missed_failover(&self) -> bool {
+        self.since.is_some() && self.failure != Failure::NoWrite
+    }
 
     fn change(&self) -> String {
         format!(
@@ -96,6 +104,11 @@ impl Unrecovered {
             Failure::Error => format!("got {}", printable(&self.error)),
             Failure::Broken => "met a refused or closed connection".into(),
             Failure::FormerLeader => "wrote where the new leader does not see it".into(),
+            Failure::NoWrite => {
+                "got no response, and it never wrote again (if it had nothing to write, let the \
+                 test write after the failover)"
+                    .into()
+            }
             Failure::NoResponse => "got no response".into(),
         }
     }

@@ -321,6 +321,16 @@ fn application_that_did_not_recover_fails_only_if_another_node_leads() {
 }
 
 #[test]
+fn application_that_only_dials_a_former_leader_is_unknown() {
+    let unrecovered = json!({
+        "kind": "connect", "is_required": true, "node": "n1", "since": 1, "opened": 9,
+        "requests": 9, "failure": "no-write",
+    });
+    let run = json!([{}, "fault", "heal", {}, [Unrecovered::F, unrecovered]]);
+    is_unknown(json!({}), run, "it never wrote again");
+}
+
+#[test]
 fn failure_with_unreadable_requests_is_unknown_and_shows_what_allows_it() {
     let failed = json!({ "end": "disturbed", "needs_info_output": "can't read" });
     let run = json!([{}, "fault", failed, "heal", {}]);

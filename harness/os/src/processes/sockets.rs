@@ -31,7 +31,7 @@ pub struct SocketOwners {
     /// The local end of each socket, by its inode. The kernel takes milliseconds to list sockets,
     /// so it is asked only for a new one.
     known: BTreeMap<u64, SocketAddr>,
-    /// The inodes of the sockets that [`Self::opens`] has found.
+    /// The inodes of the sockets that [`Self::opener`] has found.
     opened: BTreeSet<u64>,
 }
 
@@ -44,9 +44,9 @@ impl SocketOwners {
         trees(vec![program]).into_iter().any(|pid| self.process_has(pid, local))
     }
 
-    /// Whether a program, or a process below it, is opening a connection from this local end. Each
-    /// socket is found only once, because connections to different servers may share a local end.
-    pub fn opens(&mut self, program: u32, local: SocketAddr) -> bool {
+    /// Finds the process of a program that is opening a connection from this local end. Each socket
+    /// is found only once, because connections to different servers may share a local end.
+    pub fn opener(&mut self, program: u32, local: SocketAddr) -> Option<i32> {
         if self.opened.len() > KNOWN_MAX {
             self.opened.clear();
         }
@@ -54,11 +54,12 @@ impl SocketOwners {
             for (descriptor, inode) in open_sockets(&process) {
                 let is_new = !self.opened.contains(&inode);
                 if is_new && local_end(&process, descriptor, inode) == Some(local) {
-                    return self.opened.insert(inode);
+                    self.opened.insert(inode);
+                    return Some(process.pid);
                 }
             }
         }
-        false
+        None
     }
 
     fn process_has(&mut self, pid: u32, local: SocketAddr) -> bool {

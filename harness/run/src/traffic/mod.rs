@@ -34,6 +34,7 @@ use faultline_spec::plan::CLIENTS;
 use self::owners::Owners;
 pub(crate) use self::reach::Reach;
 use self::record::Record;
+pub(crate) use self::record::RequestCount;
 pub(crate) use self::recovery::Recovery;
 use self::situation::Situation;
 use crate::observer::Observer;
@@ -120,6 +121,10 @@ impl Traffic {
     /// Notes that a connection is being opened. The switch waits meanwhile.
     pub(crate) fn note_opening(&self, place: &str, ends: [SocketAddrV4; 2]) {
         lock(&self.owners).find(place, ends);
+    }
+
+    pub(crate) fn requests(&self) -> RequestCount {
+        self.update().record.requests()
     }
 
     /// Says what the requests of an execution have met so far.

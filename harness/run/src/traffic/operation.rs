@@ -14,11 +14,15 @@ pub(super) const TIMEOUT_MIN: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug)]
 pub(super) struct Operation<'a> {
     pub(super) sender: &'a Sender,
+    /// The process that opened its connection, if that is known.
+    pub(super) process: Option<i32>,
     pub(super) node: &'a str,
     /// When its connection was opened, which also identifies that.
     pub(super) opened: Duration,
     pub(super) answer: Answer,
     pub(super) ended: Duration,
+    /// Whether its application still waited for it when it ended. One that gives up goes on.
+    pub(super) is_last: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

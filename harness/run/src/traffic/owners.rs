@@ -13,8 +13,14 @@ pub(super) struct Owners {
     /// The place and the topmost process of each execution, by its number.
     programs: BTreeMap<u64, (String, u32)>,
     sockets: SocketOwners,
-    /// The executions of new connections, by the addresses of client and server.
-    pub(super) found: BTreeMap<[SocketAddr; 2], u64>,
+    /// The owners of new connections, by the addresses of client and server.
+    pub(super) found: BTreeMap<[SocketAddr; 2], Owner>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Owner {
+    pub(super) execution: u64,
+    pub(super) process: i32,
 }
 
 impl Owners {
@@ -32,8 +38,10 @@ impl Owners {
         }
         let ends = ends.map(SocketAddr::V4);
         for (execution, (own_place, pid)) in &self.programs {
-            if own_place == place && self.sockets.opens(*pid, ends[0]) {
-                self.found.insert(ends, *execution);
+            if own_place == place
+                && let Some(process) = self.sockets.opener(*pid, ends[0])
+            {
+                self.found.insert(ends, Owner { execution: *execution, process });
                 return;
             }
         }

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::lock;
-use super::operation::{Operation, Sender, TIMEOUT_MIN};
+use super::operation::{CONNECT, Operation, Sender, TIMEOUT_MIN};
 use super::owners::Owners;
 use super::reach::{Executions, Reach};
 use super::recovery::Recovery;
@@ -35,8 +35,19 @@ pub(super) struct Record {
     open: BTreeMap<(String, u64), Open>,
     pub(super) course: Course,
     waits: Waits,
+    ended_requests: u64,
+    /// When the application last began a request, or a fault began or ended.
+    last_activity: Duration,
     /// Whether all requests of the commands could be read. None before the first.
     is_readable: Option<bool>,
+}
+
+/// How many requests the commands have sent, including their attempts to connect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct RequestCount {
+    /// Those that wait on one connection count as one.
+    pub(crate) begun: u64,
+    pub(crate) ended: u64,
 }
 
 /// A connection to a node.
@@ -45,6 +56,7 @@ struct Open {
     node: String,
     /// None until the switch has seen the connection, which is later than the tap does.
     sender: Option<Sender>,
+    process: Option<i32>,
     connection: Connection,
 }
 
@@ -61,6 +73,8 @@ impl Record {
             course: Course::default(),
             executions: Executions::default(),
             waits: Waits::default(),
+            ended_requests: 0,
+            last_activity: Duration::ZERO,
             is_readable: None,
         }
     }
@@ -70,11 +84,11 @@ impl Record {
         self.now = situation.now;
         let has_changed = self.course.advance(situation);
         self.recovery.advance(self.now, self.course.due, has_changed);
-        if has_changed && !self.has_finished {
-            line_of(self.waits.end_period(self.now))
-        } else {
-            None
+        if !has_changed || self.has_finished {
+            return None;
         }
+        self.last_activity = self.now;
+        line_of(self.waits.end_period(self.now))
     }
 
     pub(super) fn add(&mut self, place: &str, number: u64, event: StreamEvent<'_>) {
@@ -85,7 +99,7 @@ impl Record {
         }
         let Some(mut open) = self.open.remove(&key) else { return };
         let answers = open.connection.add(event, self.now);
-        let is_of_application = self.pass_on(place, &mut open, answers);
+        let is_of_application = self.pass_on(place, &mut open, answers, false);
         if is_of_application && event != StreamEvent::Gone {
             self.open.insert(key, open);
         }
@@ -108,6 +122,11 @@ impl Record {
         self.executions.reach(execution)
     }
 
+    pub(super) fn requests(&self) -> RequestCount {
+        let ended = self.ended_requests;
+        RequestCount { begun: ended + self.waiting_requests().len() as u64, ended }
+    }
+
     pub(super) fn end_execution(&mut self, execution: u64) {
         let own = self.open.iter().filter(|(_, open)| self.is_of(open, execution));
         self.abandon(own.map(|(key, _)| key.clone()).collect());
@@ -121,8 +140,12 @@ impl Record {
         }
         self.abandon(self.open.keys().cloned().collect());
 
-        let mut lines = Vec::from_iter(line_of(self.waits.finish(self.now, &self.course)));
-        for mut unrecovered in self.recovery.unrecovered(&self.course) {
+        let all = self.recovery.unrecovered(&self.course);
+        // A client with several addresses may dial a former leader although all is well.
+        let has_recovered = all.iter().all(|it| !it.is_required && it.kind == CONNECT);
+        let last = self.waits.finish(self.now, &self.course, has_recovered);
+        let mut lines = Vec::from_iter(line_of(last));
+        for mut unrecovered in all {
             unrecovered.is_required &= decide;
             lines.push(Line::nemesis(Unrecovered::F, json!(unrecovered)));
         }
@@ -144,52 +167,69 @@ impl Record {
         } else {
             (self.nodes.get(&server)?.clone(), is_published.then_some(Sender::Outside))
         };
-        Some(Open { ends, node, sender, connection: Connection::new(self.now) })
+        Some(Open { ends, node, sender, process: None, connection: Connection::new(self.now) })
     }
 
     fn is_of(&self, open: &Open, execution: u64) -> bool {
         match &open.sender {
             Some(sender) => *sender == Sender::Execution(execution),
-            None => lock(&self.owners).found.get(&open.ends) == Some(&execution),
+            None => {
+                lock(&self.owners).found.get(&open.ends).is_some_and(|it| it.execution == execution)
+            }
         }
     }
 
     fn abandon(&mut self, keys: Vec<(String, u64)>) {
         for key in keys {
             let Some(mut open) = self.open.remove(&key) else { continue };
+            let is_last = open.connection.waited_until(self.now) >= self.last_activity;
             let answers = open.connection.abandon();
-            self.pass_on(&key.0, &mut open, answers);
+            self.pass_on(&key.0, &mut open, answers, is_last);
         }
     }
 
     /// Returns false if the connection has turned out not to be an application's.
-    fn pass_on(&mut self, place: &str, open: &mut Open, answers: Vec<Answer>) -> bool {
+    fn pass_on(
+        &mut self,
+        place: &str,
+        open: &mut Open,
+        answers: Vec<Answer>,
+        is_last: bool,
+    ) -> bool {
         if open.sender.is_none() {
-            let execution = lock(&self.owners).found.remove(&open.ends).map(Sender::Execution);
+            let owner = lock(&self.owners).found.remove(&open.ends);
+            open.process = owner.map(|it| it.process);
+            let execution = owner.map(|it| Sender::Execution(it.execution));
             let node = self.applications.iter().find(|node| *node == place);
             open.sender = execution.or_else(|| node.cloned().map(Sender::Node));
         }
         let Some(sender) = &open.sender else { return false };
         let opened = open.connection.opened;
         let ended = open.connection.waited_until(self.now);
+        let node = &open.node;
+        let process = open.process;
         for answer in answers {
-            self.add_operation(&Operation { sender, node: &open.node, opened, answer, ended });
+            let is_last = is_last && matches!(answer.outcome, Outcome::TimedOut | Outcome::Hanging);
+            self.add_operation(&Operation {
+                sender,
+                process,
+                node,
+                opened,
+                answer,
+                ended,
+                is_last,
+            });
         }
         true
     }
 
-    /// A request that never gets a response becomes an operation only long after its client has
-    /// given up.
-    fn note_waiting_requests(&mut self) {
-        for open in self.open.values() {
-            let is_of_commands = match &open.sender {
-                Some(sender) => !matches!(sender, Sender::Node(_)),
-                None => lock(&self.owners).found.contains_key(&open.ends),
-            };
-            if is_of_commands && let Some(since) = open.connection.waiting_since() {
-                self.waits.note_waiting(since);
-            }
-        }
+    /// Lists since when each connection of the commands has waited for a response.
+    fn waiting_requests(&self) -> Vec<Duration> {
+        let own = self.open.values().filter(|open| match &open.sender {
+            Some(sender) => !matches!(sender, Sender::Node(_)),
+            None => lock(&self.owners).found.contains_key(&open.ends),
+        });
+        own.filter_map(|open| open.connection.waiting_since()).collect()
     }
 
     fn add_operation(&mut self, operation: &Operation<'_>) {
@@ -198,8 +238,13 @@ impl Record {
         if matches!(operation.sender, Sender::Node(_)) {
             return;
         }
+        if !operation.answer.statement.kinds.is_empty() {
+            self.last_activity = self.last_activity.max(operation.began());
+        }
+        self.ended_requests += 1;
         if self.waits.may_end_longest(operation) {
-            self.note_waiting_requests();
+            // A request without a response becomes an operation only long after it was given up.
+            self.waiting_requests().into_iter().for_each(|since| self.waits.note_waiting(since));
         }
         self.waits.add(operation, &self.course);
         if !operation.is_connect() {

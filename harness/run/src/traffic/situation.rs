@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use faultline_base::recorder::Recorder;
 
+use super::operation::HANG;
 use crate::observer::Observer;
 
 /// What the harness knows at one moment.
@@ -16,6 +17,8 @@ pub(super) struct Situation {
     pub(super) has_active_fault: bool,
     /// The nodes that claim to lead, the newest last, each with the time of its latest claim.
     pub(super) leaders: Vec<(String, Duration)>,
+    /// The node to which the address `leader` points, unless that is left from an earlier time.
+    pub(super) sole_leader: Option<String>,
 }
 
 /// What follows from the situations so far.
@@ -26,6 +29,8 @@ pub(super) struct Course {
     /// the heal. None before the first fault, and from the next one on.
     pub(super) due: Option<Duration>,
     leader: Option<String>,
+    /// Since when the address `leader` has pointed to that node.
+    addressed: Option<Duration>,
     /// When each of the other nodes that have led was replaced.
     replaced: BTreeMap<String, Duration>,
 }
@@ -34,6 +39,7 @@ impl Situation {
     pub(super) fn of(recorder: &Recorder, observer: Option<&Observer>) -> Self {
         Self {
             leaders: observer.map(claims).unwrap_or_default(),
+            sole_leader: observer.and_then(Observer::sole_leader).map(|leader| leader.node),
             // In this order, a fault that begins between the two calls does not look like a heal.
             last_fault: recorder.last_fault(),
             has_active_fault: recorder.has_active_fault(),
@@ -54,10 +60,14 @@ impl Course {
             && self.leader.as_ref() != Some(leader)
         {
             self.replaced.remove(leader);
+            self.addressed = None;
             if let Some(former) = self.leader.replace(leader.clone()) {
                 self.replaced.insert(former, situation.now);
                 self.due = self.has_had_fault().then_some(situation.now);
             }
+        }
+        if situation.sole_leader.is_some() && situation.sole_leader == self.leader {
+            self.addressed.get_or_insert(situation.now);
         }
         has_changed
     }
@@ -81,12 +91,13 @@ impl Course {
         self.replaced.contains_key(node) && self.latest_claim(node).is_some()
     }
 
-    /// Whether a connection has stayed with a node, which a poll has found to claim the lead
-    /// since it was replaced. A later connection is no mistake of its client: while two nodes
-    /// claim to lead, the address `leader` may not move.
+    /// Whether a client has stayed with a node, which a poll has found to claim the lead since it
+    /// was replaced. A new connection is no mistake until the client can have learnt of the new
+    /// leader: while two nodes claim to lead, the address `leader` may not move.
     pub(super) fn has_stayed(&self, node: &str, opened: Duration) -> bool {
         let Some(&replaced) = self.replaced.get(node) else { return false };
-        opened < replaced && self.latest_claim(node) >= Some(replaced)
+        let has_old_address = self.addressed.is_some_and(|moved| moved + HANG <= opened);
+        (opened < replaced || has_old_address) && self.latest_claim(node) >= Some(replaced)
     }
 
     fn latest_claim(&self, node: &str) -> Option<Duration> {

@@ -6,6 +6,7 @@ use checker::run_checks::commands::{Failure, Unrecovered};
 use checker::timeline::application::Period;
 use faultline_net::{Side, StreamEvent};
 
+use super::owners::Owner;
 use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -16,6 +17,8 @@ struct Scene {
     owners: Arc<Mutex<Owners>>,
     situation: Situation,
     connections: u64,
+    /// The process that opens the next connections.
+    process: i32,
     lines: Vec<Line>,
 }
 
@@ -29,7 +32,7 @@ impl Scene {
         record.begin_execution(1, CLIENTS);
         let situation =
             Situation { leaders: vec![("n1".into(), Duration::MAX)], ..Situation::default() };
-        Self { record, owners, situation, connections: 0, lines: Vec::new() }
+        Self { record, owners, situation, connections: 0, process: 1, lines: Vec::new() }
     }
 
     fn wait(&mut self, time: Duration) {
@@ -66,7 +69,8 @@ impl Scene {
         let ends =
             [([10, 0, 0, 100], self.connections as u16).into(), ([10, 0, 0, node], 1).into()];
         self.add(self.connections, StreamEvent::Opened { ends, is_published: false });
-        lock(&self.owners).found.extend(execution.map(|execution| (ends, execution)));
+        let owner = execution.map(|execution| Owner { execution, process: self.process });
+        lock(&self.owners).found.extend(owner.map(|owner| (ends, owner)));
         self.add(self.connections, event);
         self.connections
     }
@@ -343,4 +347,104 @@ fn failure_on_the_leader_is_not_blamed_on_a_later_failover() {
     scene.call(1, &["DEL -OOM"]);
     scene.fail_over(&["n2"]);
     assert_eq!(Vec::from_iter(scene.required().iter().map(|it| it.since)), [None]);
+}
+
+#[test]
+fn request_counts_from_the_takeover_if_it_still_waits_at_the_end() {
+    for has_given_up in [false, true] {
+        let mut scene = Scene::new();
+        let old = scene.call(1, &["INCR :1"]);
+        scene.send(old, "INCR");
+        scene.fail_over(&["n2"]);
+        scene.wait(SECOND);
+        if has_given_up {
+            scene.add(old, StreamEvent::Finished(Side::Client));
+        }
+        scene.call(2, &["GET :1"]);
+        if !has_given_up {
+            scene.add(old, StreamEvent::Finished(Side::Client));
+        }
+
+        let expected = if has_given_up { Failure::NoWrite } else { Failure::NoResponse };
+        assert_eq!(scene.required().pop().map(|it| (it.failure, it.stayed)), Some((expected, 1)));
+        assert_eq!(scene.finish::<Period>(Period::F).pop().unwrap().wait.unwrap().to, None);
+    }
+}
+
+#[test]
+fn former_leader_shows_nothing_once_the_application_has_written_again() {
+    let mut scene = Scene::new();
+    let old = scene.call(1, &["INCR :1"]);
+    scene.send(old, "INCR");
+    scene.fail_over(&["n2"]);
+    scene.call(2, &["SET +OK"]);
+    for _ in 0..3 {
+        scene.open(1, Some(1), StreamEvent::Reset(Side::Server));
+        scene.wait(SECOND);
+    }
+    scene.call(2, &["GET :1"]);
+    assert_eq!(scene.required(), []);
+}
+
+#[test]
+fn polls_of_another_process_do_not_hide_a_writer_that_only_dials() {
+    let mut scene = Scene::new();
+    scene.call(1, &["INCR :1"]);
+    scene.fail_over(&["n2"]);
+    for _ in 0..3 {
+        scene.process = 1;
+        scene.open(1, Some(1), StreamEvent::Reset(Side::Server));
+        scene.process = 2;
+        scene.call(2, &["GET :1"]);
+        scene.wait(SECOND);
+    }
+    assert_eq!(scene.required().pop().map(|it| it.failure), Some(Failure::NoWrite));
+}
+
+#[test]
+fn new_connection_to_a_former_leader_counts_once_the_address_has_moved() {
+    for has_moved in [false, true] {
+        let mut scene = Scene::new();
+        scene.call(1, &["INCR :1"]);
+        scene.situation.sole_leader = has_moved.then(|| "n2".into());
+        scene.fail_over(&["n1", "n2"]);
+        scene.wait(SECOND);
+        scene.call(1, &["INCR :2"]);
+        let failure = scene.required().pop().map(|it| it.failure);
+        assert_eq!(failure, has_moved.then_some(Failure::FormerLeader));
+    }
+}
+
+#[test]
+fn writer_that_keeps_dialing_a_former_leader_has_not_recovered() {
+    // The pause between its attempts, what follows each, what follows the last, and the result.
+    let cases: [(_, &[&str], _, _); 4] = [
+        (SECOND, &[], "GET :1", Some(Failure::NoWrite)),
+        (SECOND, &[], "INCR :2", None),
+        (SECOND, &["GET :1"], "GET :1", None),
+        (Duration::ZERO, &[], "GET :1", None),
+    ];
+    for (pause, after_each, at_end, expected) in cases {
+        let mut scene = Scene::new();
+        scene.call(1, &["INCR :1"]);
+        scene.fail_over(&["n2"]);
+        for _ in 0..3 {
+            scene.open(1, Some(1), StreamEvent::Reset(Side::Server));
+            if !after_each.is_empty() {
+                scene.call(2, after_each);
+            }
+            scene.wait(pause);
+        }
+        scene.call(2, &[at_end]);
+        assert_eq!(scene.required().pop().map(|it| it.failure), expected);
+    }
+}
+
+#[test]
+fn request_is_counted_while_it_waits_unless_it_is_a_probe() {
+    let mut scene = Scene::new();
+    scene.open(1, None, StreamEvent::Accepted);
+    let connection = scene.call(1, &["GET :1"]);
+    scene.send(connection, "GET");
+    assert_eq!(scene.record.requests(), RequestCount { begun: 3, ended: 2 });
 }

@@ -4,7 +4,6 @@
 //! written makes progress with any success. It waits from the start of a request that fails, or is
 //! slow, until its next progress.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use checker::timeline::application::{Period, Wait};
@@ -19,17 +18,10 @@ pub(super) struct Waits {
     period: Period,
     has_written: bool,
     last_progress: Duration,
-    /// None unless a request has failed since then.
-    stall: Option<Stall>,
-}
-
-#[derive(Debug, Default)]
-struct Stall {
-    since: Duration,
-    /// Whether a request has hung, or one that would be progress has failed when it was due.
-    is_lasting: bool,
-    /// The nodes that did not accept the last attempt to connect, when that was due.
-    unreached: BTreeSet<String>,
+    /// When the first request began that has failed since then.
+    stalled: Option<Duration>,
+    /// Whether a former leader has acknowledged a write since then.
+    is_misled: bool,
 }
 
 impl Waits {
@@ -39,13 +31,17 @@ impl Waits {
         let is_stale = answer.acknowledged > 0 && course.is_deposed(operation.node);
         if is_stale {
             self.period.former_leader_writes += answer.acknowledged;
+            self.is_misled = true;
         }
         if is_stale || operation.is_trouble() {
-            return self.add_failure(operation, course, is_stale);
-        }
-        if operation.is_connect() {
-            self.stall.iter_mut().for_each(|stall| _ = stall.unreached.remove(operation.node));
-        } else if !answer.statement.may_block && answer.outcome != Outcome::Unread {
+            // Nobody has waited for what a server does unasked.
+            if is_stale || operation.is_unanswered() || !answer.statement.kinds.is_empty() {
+                self.note_waiting(operation.began().max(self.last_progress));
+            }
+        } else if !operation.is_connect()
+            && !answer.statement.may_block
+            && answer.outcome != Outcome::Unread
+        {
             self.add_response(operation);
         }
     }
@@ -56,10 +52,10 @@ impl Waits {
         self.is_progress(operation) && self.period.wait.and_then(|it| it.length()) < Some(pause)
     }
 
-    /// Notes a request that has no response yet.
+    /// Notes a request that has failed, or has no response yet.
     pub(super) fn note_waiting(&mut self, began: Duration) {
         if began >= self.last_progress {
-            self.stall_since(began);
+            self.stalled = Some(self.stalled.map_or(began, |since| since.min(began)));
         }
     }
 
@@ -70,41 +66,21 @@ impl Waits {
         (period.wait.is_some() || period.former_leader_writes > 0).then_some(period)
     }
 
-    pub(super) fn finish(&mut self, now: Duration, course: &Course) -> Option<Period> {
-        if let Some(stall) = self.stall.take()
+    /// Returns the last period. `has_recovered` is the result of the rule of recovery.
+    pub(super) fn finish(
+        &mut self,
+        now: Duration,
+        course: &Course,
+        has_recovered: bool,
+    ) -> Option<Period> {
+        if let Some(since) = self.stalled.take()
             && !course.is_due_at(self.last_progress)
         {
-            let never = Wait { from: nanoseconds(stall.since), to: None };
+            let never = Wait { from: nanoseconds(since), to: None };
             // Otherwise the application has not tried again, and its wait has no length.
-            self.period.wait = (stall.is_lasting || !stall.unreached.is_empty()).then_some(never);
+            self.period.wait = (self.is_misled || !has_recovered).then_some(never);
         }
         self.end_period(now)
-    }
-
-    fn add_failure(&mut self, operation: &Operation<'_>, course: &Course, is_stale: bool) {
-        let statement = &operation.answer.statement;
-        // Nobody has waited for what a server does unasked.
-        if statement.kinds.is_empty() && !is_stale && !operation.is_unanswered() {
-            return;
-        }
-        let since = operation.began().max(self.last_progress);
-        let would_be_progress = is_stale || statement.is_write || !self.has_written;
-        let stall = self.stall_since(since);
-
-        let is_due = course.is_due_at(operation.began());
-        if operation.is_unanswered() {
-            stall.is_lasting |= operation.ended.saturating_sub(since) >= HANG;
-        } else if is_due && operation.is_connect() {
-            stall.unreached.insert(operation.node.into());
-        } else {
-            stall.is_lasting |= is_due && would_be_progress;
-        }
-    }
-
-    fn stall_since(&mut self, since: Duration) -> &mut Stall {
-        let stall = self.stall.get_or_insert_with(|| Stall { since, ..Stall::default() });
-        stall.since = stall.since.min(since);
-        stall
     }
 
     fn is_progress(&self, operation: &Operation<'_>) -> bool {
@@ -114,8 +90,9 @@ impl Waits {
     fn add_response(&mut self, operation: &Operation<'_>) {
         let mut from = operation.began().max(self.last_progress);
         if self.is_progress(operation) {
-            from = self.stall.take().map_or(from, |stall| stall.since.min(from));
+            from = self.stalled.take().map_or(from, |since| since.min(from));
             self.last_progress = operation.ended;
+            self.is_misled = false;
         } else if !operation.answer.statement.is_write && operation.ended < from + HANG {
             return;
         }

@@ -4,9 +4,13 @@
 //! *Afterwards* means that it began after the heal, or after another node took over. A result such
 //! as 404 is no failure. Only drivers, which repeat their work, must get the same results as before
 //! once the final heal is over: `POST /orders` has not recovered if it then gets only 409.
+//!
+//! A client without a timeout sends nothing afterwards, because it still waits for the former
+//! leader. So a request that does that when the application ends counts from the takeover.
 
 mod failures;
 mod kind;
+mod stranded;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,8 +18,8 @@ use std::time::Duration;
 
 use checker::run_checks::commands::Unrecovered;
 
-use self::failures::Failures;
 use self::kind::Kind;
+use self::stranded::Stranded;
 use super::operation::{CONNECT, HANG, Operation, Sender};
 use super::situation::Course;
 use crate::protocols::Outcome;
@@ -45,8 +49,7 @@ pub(crate) struct Recovery {
     early_responses: usize,
     /// The digests of the requests that have succeeded before the first fault, with their nodes.
     succeeded: BTreeSet<(u64, String)>,
-    /// The failed attempts to connect to a former leader, since the last acknowledged write.
-    unreached: Failures,
+    stranded: Stranded,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,7 +73,7 @@ impl Recovery {
     pub(crate) fn begin_repetition(&mut self) {
         self.phase = Phase::Repetition;
         self.final_heal = self.now;
-        self.unreached = Failures::default();
+        self.stranded.start_again();
         self.kinds.values_mut().for_each(Kind::start_again);
     }
 
@@ -95,6 +98,27 @@ impl Recovery {
     }
 
     pub(super) fn add(&mut self, operation: &Operation<'_>, course: &Course) {
+        let renewed = self.renewed(operation, course);
+        if !matches!(operation.sender, Sender::Node(_)) && self.phase != Phase::Closed {
+            self.stranded.add(renewed.as_ref().unwrap_or(operation), course);
+        }
+        self.add_to_kinds(renewed.as_ref().filter(|it| it.is_last).unwrap_or(operation), course);
+    }
+
+    /// Returns a request as if it began at the takeover, if it waited in vain for the former leader
+    /// and its application has not written since.
+    fn renewed<'a>(&self, operation: &Operation<'a>, course: &Course) -> Option<Operation<'a>> {
+        let takeover = course.replaced(operation.node)?;
+        let has_waited = operation.is_unanswered() && operation.began() < takeover;
+        if !has_waited || operation.ended < takeover || self.stranded.has_written_since(takeover) {
+            return None;
+        }
+        let mut renewed = operation.clone();
+        renewed.answer.statement.began = takeover;
+        Some(renewed)
+    }
+
+    fn add_to_kinds(&mut self, operation: &Operation<'_>, course: &Course) {
         let is_repeated = !course.has_had_fault() && self.note_success(operation);
         if self.phase == Phase::Closed {
             return;
@@ -107,9 +131,6 @@ impl Recovery {
         let is_early = !course.has_had_fault() && self.phase != Phase::Repetition;
         let has_name = !operation.answer.statement.kinds.is_empty() && !operation.is_connect();
         self.early_responses += usize::from(is_early && has_name && client.is_none());
-        if client.is_none() {
-            self.note_unreached(operation, course);
-        }
 
         let number = self.early_responses;
         let counts = self.counts(operation);
@@ -149,8 +170,9 @@ impl Recovery {
                 all.push(found);
             }
         }
-        if all.is_empty() {
-            all.extend(self.unreached.summary(CONNECT, course));
+        if !all.iter().any(|it| it.is_required) {
+            let is_unexplained = all.is_empty();
+            all.extend(self.stranded.summary(course).filter(|it| it.is_required || is_unexplained));
         }
         // `PUT /orders` says more than `PUT`.
         let detailed = Vec::from_iter(all.iter().filter_map(detailed_method));
@@ -233,15 +255,6 @@ impl Recovery {
             if let Some(kind) = self.kind((client.map(String::from), name.clone())) {
                 kind.long_waits += 1;
             }
-        }
-    }
-
-    fn note_unreached(&mut self, operation: &Operation<'_>, course: &Course) {
-        let is_former = course.replaced(operation.node).is_some();
-        if operation.answer.acknowledged > 0 {
-            self.unreached = Failures::default();
-        } else if is_former && operation.is_connect() && operation.is_trouble() {
-            self.unreached.add(operation);
         }
     }
 

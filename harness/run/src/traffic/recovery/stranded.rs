@@ -1,0 +1,107 @@
+//! Finds a writer that is stranded at a former leader, although no kind of request has failed.
+//!
+//! For example, a JVM has cached the address of a leader that was killed. Its writer only dials,
+//! and never gets to send a write, while the test reads on another connection. Or its last write
+//! hangs until the test stops it. But a client that has nothing more to write can look the same. So
+//! such a run is unknown, until the test writes again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use checker::run_checks::commands::{Failure, Unrecovered};
+
+use super::failures::Failures;
+use crate::traffic::operation::{CONNECT, HANG, Operation};
+use crate::traffic::situation::Course;
+
+/// The most processes that are told apart. A script starts one for each attempt.
+const PROCESSES_MAX: usize = 10_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Stranded {
+    /// When a write was last acknowledged, unless by a former leader.
+    last_write: Option<Duration>,
+    since_write: Attempts,
+}
+
+#[derive(Debug, Default)]
+struct Attempts {
+    /// The writes for which the application has waited beyond a takeover.
+    writes: Failures,
+    /// Its attempts to connect to former leaders.
+    dials: Failures,
+    /// By node: how many of those there were, and the time over which they were spread.
+    spread: BTreeMap<String, (usize, Range<Duration>)>,
+    /// The processes that made them.
+    dialers: BTreeSet<Option<i32>>,
+    /// How often those processes have connected since.
+    connected: usize,
+}
+
+impl Stranded {
+    pub(super) fn add(&mut self, operation: &Operation<'_>, course: &Course) {
+        let takeover = course.replaced(operation.node);
+        let is_late = takeover.is_some_and(|at| at <= operation.began());
+        if operation.answer.acknowledged > 0 && !course.is_deposed(operation.node) {
+            self.last_write = Some(operation.ended);
+            self.start_again();
+        } else if operation.is_connect() && !operation.is_trouble() {
+            self.since_write.note_connection(operation);
+        } else if operation.is_connect() && is_late {
+            self.since_write.add_dial(operation);
+        } else if operation.answer.statement.is_write && operation.is_unanswered() && is_late {
+            self.since_write.writes.add(operation);
+        }
+    }
+
+    pub(super) fn start_again(&mut self) {
+        self.since_write = Attempts::default();
+    }
+
+    pub(super) fn has_written_since(&self, time: Duration) -> bool {
+        self.last_write >= Some(time)
+    }
+
+    /// Describes its attempts. Unless they are required, they only explain a test that has failed.
+    pub(super) fn summary(&self, course: &Course) -> Option<Unrecovered> {
+        let Attempts { writes, dials, .. } = &self.since_write;
+        let hung = writes.summary("write", course);
+        let has_hung = hung.is_some();
+        let mut found = hung.or_else(|| dials.summary(CONNECT, course))?;
+
+        let takeover = found.since.map(Duration::from_nanos);
+        let has_stopped_writing = self.last_write.is_some() && self.last_write < takeover;
+        if has_stopped_writing && (has_hung || self.since_write.insist_on(&found.node)) {
+            found.is_required = true;
+            found.failure = Failure::NoWrite;
+        } else if has_hung {
+            return None;
+        }
+        Some(found)
+    }
+}
+
+impl Attempts {
+    fn note_connection(&mut self, operation: &Operation<'_>) {
+        self.connected += usize::from(self.dialers.contains(&operation.process));
+    }
+
+    fn add_dial(&mut self, operation: &Operation<'_>) {
+        self.dials.add(operation);
+        if self.dialers.len() < PROCESSES_MAX {
+            self.dialers.insert(operation.process);
+        }
+        let began = operation.began();
+        let (count, time) = self.spread.entry(operation.node.into()).or_insert((0, began..began));
+        *count += 1;
+        time.end = time.end.max(if operation.is_last { operation.ended } else { began });
+    }
+
+    /// Whether the client has kept dialing a node. One that tries its addresses in turn connects
+    /// after each failure, and one that looks the leader up needs only a moment.
+    fn insist_on(&self, node: &str) -> bool {
+        let Some((count, time)) = self.spread.get(node) else { return false };
+        *count > self.connected && time.end >= time.start + HANG
+    }
+}

@@ -1,6 +1,6 @@
 //! The user's own tests as a workload.
 
-use test_support::{Place, can_lose_power, check, installed};
+use test_support::{Place, can_lose_power, check, has_namespaces, installed};
 
 /// A node that only hosts commands.
 const SYSTEM: &str = "node: { program: sleep, arguments: ['999'] }\nready: { exec: ['true'] }\n\
@@ -44,6 +44,36 @@ fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
     ]);
     place.run(&workload("").replace("commands", "commands, ok_output: worked"), 0, &[]);
     assert!(place.read("runs/latest/report.html").contains("&lt;all done&gt;"));
+}
+
+#[test]
+fn runner_that_collects_tests_finds_none_in_the_runs() {
+    if !has_namespaces() {
+        return;
+    }
+    let place = Place::new();
+    place.file("system.yaml", &SYSTEM.replace("commands: { template: t, on: n1 }\n", ""));
+    place.file("a.test", "test \"$(find . -name a.test)\" = ./a.test && echo worked");
+    let commands = "commands, drivers: [[sh, a.test]], ok_output: worked";
+    // The second run also has the copies of the first beside it.
+    for _ in 0..2 {
+        place.run(&workload("").replace("commands", commands), 0, &[]);
+    }
+    assert!(place.path().join("runs/latest/system/a.test").exists());
+}
+
+#[test]
+fn generated_faults_wait_for_a_runner_that_starts_slowly() {
+    if !installed("redis-server") || !has_namespaces() {
+        return;
+    }
+    let place = Place::new();
+    place.file("test.sh", "sleep 9; timeout 9 redis-cli -e -h $FAULTLINE_NODES INCR visits");
+    let new =
+        ["new", "w.yaml", "--system=redis", "--nodes=1", "--kind=commands", "--faults=partition"];
+    check(&place, &new, 0, &[]);
+    let workload = place.read("w.yaml").replace("pytest, -x, tests", "sh, test.sh");
+    place.run(&workload.replace("pytest, tests", "'true'"), 0, &["isolate n1"]);
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub(super) struct EventStream {
     events: Events,
     trigger: Trigger,
     seed: u64,
-    /// How many leaders or operations there had been at the last event.
+    /// How many leaders, operations or requests there had been at the last event.
     counted: u64,
     /// The links on which messages are counted, and what counts them.
     watch: Option<(Vec<LinkName>, MessageWatch)>,
@@ -49,6 +49,7 @@ impl EventStream {
         let counted = match &trigger {
             Trigger::Leader(_) => events.leaders(),
             Trigger::Operations(_) => events.recorder.completed(),
+            Trigger::Requests(_) => events.requests().ended,
             _ => 0,
         };
         let mut stream = Self { events, trigger, seed, counted, watch: None, probe: None };
@@ -68,6 +69,7 @@ impl EventStream {
             Trigger::Operations(each) => {
                 self.count(each, |events| events.recorder.completed()).await
             }
+            Trigger::Requests(each) => self.count(each, |events| events.requests().begun).await,
             Trigger::Message(event) => self.message(&event).await,
             Trigger::Served(_) | Trigger::Log(_) | Trigger::File(_) => self.probed().await,
             // These are states and not events: what matters is whether they hold now.
@@ -156,7 +158,7 @@ impl EventStream {
             tokio::time::sleep(LOOK).await;
         }
         // Several events may have come since the last wait. All but one count as skipped.
-        let came = (counter(&self.events) - self.counted) / each.max(1);
+        let came = (counter(&self.events).max(goal) - self.counted) / each.max(1);
         self.counted = self.counted.saturating_add(came * each);
         Arrival { was_pending, skipped: came - 1, _held: None }
     }

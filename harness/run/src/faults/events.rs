@@ -15,10 +15,12 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::event_stream::EventStream;
+use super::responses::RequestWatch;
 use super::roles::Roles;
 use super::system::TestedSystem;
 use crate::cluster::{LogWatches, StartingNodes};
 use crate::observer::{Board, Observer};
+use crate::traffic::RequestCount;
 
 /// The polling interval for events that have no notification.
 pub(super) const LOOK: Duration = Duration::from_millis(1);
@@ -45,6 +47,7 @@ pub(super) struct Events {
     running: watch::Receiver<Vec<String>>,
     lost: watch::Receiver<Vec<String>>,
     starting: StartingNodes,
+    requests: Arc<RequestWatch>,
     pub(super) system: Arc<dyn System>,
     /// When clients began.
     start: Instant,
@@ -94,6 +97,7 @@ impl Events {
             running,
             lost,
             starting: system.cluster.starting().clone(),
+            requests: system.requests.clone(),
             system: system.system.clone(),
             start: Instant::now(),
             leaders_before_faults: Arc::default(),
@@ -134,6 +138,10 @@ impl Events {
             }
             Condition::Progress(progress) => self.reach(progress).await,
         }
+    }
+
+    pub(super) fn requests(&self) -> RequestCount {
+        self.requests.of_commands()
     }
 
     /// Finds the leader and the candidates that some faults affect. Waits a while for them, and for

@@ -266,7 +266,7 @@ impl OccurrenceTask {
 
         // A replay waits for the same event, unless the run's progress identifies the moment: if
         // the event came before this wait, or if it is a number of operations.
-        let is_counted = matches!(stream.trigger(), Trigger::Operations(_));
+        let is_counted = matches!(stream.trigger(), Trigger::Operations(_) | Trigger::Requests(_));
         let waits_for = if arrival.was_pending || is_counted { None } else { Some(condition) };
         Start { waits_for, unmatched: None, arrivals: vec![arrival] }
     }

@@ -18,6 +18,8 @@ pub enum Trigger {
     Leader(Elected),
     /// `operations`: this many operations have completed as *ok*, *fail* or *info*.
     Operations(u64),
+    /// `requests`: test commands have sent this many requests, or still wait for their responses.
+    Requests(u64),
     /// `message`: a matching message between nodes was observed.
     Message(MessageEvent),
     /// `behind`: a node lacks this many of the entries that the leader has committed.
@@ -43,6 +45,9 @@ struct RawTrigger {
     leader: Option<Elected>,
     /// This many operations have completed.
     operations: Option<u64>,
+    /// Test commands have sent this many requests to nodes, or still wait for their responses. An
+    /// attempt to connect counts too.
+    requests: Option<u64>,
     /// A matching message between nodes was observed.
     message: Option<MessageEvent>,
     /// A node lacks this many of the entries that the leader has committed.
@@ -63,11 +68,22 @@ impl TryFrom<RawTrigger> for Trigger {
     type Error = &'static str;
 
     fn try_from(written: RawTrigger) -> Result<Self, Self::Error> {
-        let RawTrigger { leader, operations, message, behind, caught_up, served, ready, file, log } =
-            written;
+        let RawTrigger {
+            leader,
+            operations,
+            requests,
+            message,
+            behind,
+            caught_up,
+            served,
+            ready,
+            file,
+            log,
+        } = written;
         let all = [
             leader.map(Self::Leader),
             operations.map(Self::Operations),
+            requests.map(Self::Requests),
             message.map(Self::Message),
             behind.map(Self::Behind),
             caught_up.map(Self::CaughtUp),
@@ -79,8 +95,8 @@ impl TryFrom<RawTrigger> for Trigger {
         let mut named = all.into_iter().flatten();
         match (named.next(), named.next()) {
             (Some(trigger), None) => Ok(trigger),
-            _ => Err("expected exactly one of `leader`, `operations`, `message`, `behind`, \
-                 `caught_up`, `served`, `ready`, `file`, `log`"),
+            _ => Err("expected exactly one of `leader`, `operations`, `requests`, `message`, \
+                 `behind`, `caught_up`, `served`, `ready`, `file`, `log`"),
         }
     }
 }
@@ -188,6 +204,7 @@ impl Trigger {
         match self {
             Self::Leader(Elected::Elected) => "a new leader".into(),
             Self::Operations(count) => format!("{count} operations"),
+            Self::Requests(count) => counted(*count, "request"),
             Self::Message(event) => event.describe(),
             Self::Behind(Behind { node, entries }) => {
                 format!("{node} being {entries} entries behind")
@@ -224,7 +241,7 @@ impl Trigger {
     /// Returns the targets that the event names, each with its key in the workload.
     pub fn targets(&self) -> Vec<(&'static str, &Target)> {
         match self {
-            Self::Leader(_) | Self::Operations(_) => Vec::new(),
+            Self::Leader(_) | Self::Operations(_) | Self::Requests(_) => Vec::new(),
             Self::Message(event) => vec![("from", &event.from), ("to", &event.to)],
             Self::Behind(behind) => vec![("node", &behind.node)],
             Self::CaughtUp(caught_up) => vec![("node", &caught_up.node)],
@@ -239,6 +256,7 @@ impl Trigger {
         match self {
             Self::Leader(_) => "leader",
             Self::Operations(_) => "operations",
+            Self::Requests(_) => "requests",
             Self::Message(_) => "message",
             Self::Behind(_) => "behind",
             Self::CaughtUp(_) => "caught_up",

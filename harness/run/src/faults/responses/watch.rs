@@ -20,7 +20,7 @@ use super::census::Census;
 use super::selection::SeenNames;
 use super::{ActiveFault, NAME_CHARS_MAX};
 use crate::protocols::{Reply, Request, RequestReader};
-use crate::traffic::Traffic;
+use crate::traffic::{RequestCount, Traffic};
 
 /// The most requests that are recorded for an operation after it has lost a response.
 const LATER_REQUESTS_MAX: usize = 50;
@@ -94,6 +94,11 @@ impl RequestWatch {
         if let Some(traffic) = self.traffic.get() {
             traffic.note_fault();
         }
+    }
+
+    /// Counts the requests of test commands.
+    pub(crate) fn of_commands(&self) -> RequestCount {
+        self.traffic.get().map_or_default(|traffic| traffic.requests())
     }
 
     pub(super) fn add_fault(&self, fault: ActiveFault) {

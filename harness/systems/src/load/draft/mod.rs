@@ -24,6 +24,7 @@ use crate::system_file::file::SystemFile;
 
 /// How long a workload lasts if no rule waits for a recovery, unless the user chooses.
 const DEFAULT_DURATION: Duration = Duration::from_secs(30);
+const OPEN_DURATION: &str = "20m   # only a limit: the run ends after its last fault";
 
 const FOR_SNAPSHOTS: &str = "so that a short run takes and sends snapshots";
 const DEFAULT_RATE: &str = "200/s";
@@ -103,11 +104,19 @@ impl Draft {
         names
     }
 
-    /// Whether the faults have fixed times. A test command may run for minutes, so no rule waits
-    /// for its writes.
+    /// Whether no rule waits for a recovery. A test command may run for minutes, so none waits for
+    /// its writes.
     pub fn has_fixed_times(&self) -> bool {
         let has_no_rules = self.steps.is_empty() && self.guarantees.is_empty();
         self.duration.is_some() || self.kind == "commands" || has_no_rules
+    }
+
+    /// Whether the faults wait for the requests of test commands. Those of a system file may use no
+    /// network, and that of an existing cluster cannot be seen.
+    fn follows_requests(&self) -> bool {
+        let is_visible = |file: &SystemFile| !file.has_commands() && !file.is_existing_cluster();
+        let is_open = self.duration.is_none() && !self.steps.is_empty();
+        self.kind == "commands" && is_open && self.file.as_ref().is_some_and(is_visible)
     }
 
     /// Returns the text of the file.
@@ -251,11 +260,12 @@ impl Draft {
             return self.guarantee_list();
         }
         let duration = self.duration.unwrap_or(DEFAULT_DURATION);
-        let (duration, rules) = if self.has_fixed_times() {
+        let (duration, rules) = if self.follows_requests() {
+            (OPEN_DURATION.into(), steps::with_requests(&self.steps))
+        } else if self.has_fixed_times() {
             (duration_words(duration), steps::at_fixed_times(&self.steps, duration))
         } else {
-            let rules = steps::after_recovery(&self.steps);
-            ("20m   # only a limit: the run ends after its last fault".into(), rules)
+            (OPEN_DURATION.into(), steps::after_recovery(&self.steps))
         };
         let rules = if self.knows_leader() { rules } else { without_roles(&rules) };
         let rules = if rules.is_empty() { " none\n".into() } else { format!("\n{rules}") };

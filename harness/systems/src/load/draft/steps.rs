@@ -141,9 +141,23 @@ pub(super) fn after_recovery(steps: &[GateStep]) -> String {
     text
 }
 
-/// Returns rules at fixed times that fill a duration. The first rule of each kind of fault and the
-/// kill of all nodes take turns, each with as much time to recover as it lasts.
-pub(super) fn at_fixed_times(steps: &[GateStep], duration: Duration) -> String {
+/// Returns a rule in which each fault waits for the test commands, and then meets a request.
+pub(super) fn with_requests(steps: &[GateStep]) -> String {
+    let mut text = String::from(
+        "  # A test runner takes a while to start, so the times count from its next request.\n  \
+         - after: start\n    sequence:\n",
+    );
+    let traffic = "      - { wait: 1m, until: { requests: 1 } }\n      - { wait: 4s }\n";
+    for fault in one_of_each_kind(steps) {
+        text += &format!(
+            "{traffic}      - {{ inject: [{fault}] }}\n{traffic}      - {{ heal: all }}\n"
+        );
+    }
+    text
+}
+
+/// Returns the fault of the first rule of each kind, and the kill of all nodes.
+fn one_of_each_kind(steps: &[GateStep]) -> Vec<&String> {
     let mut chosen: Vec<(&GateStep, &String)> = Vec::new();
     for step in steps {
         let Some(fault) = &step.single_fault else { continue };
@@ -151,12 +165,18 @@ pub(super) fn at_fixed_times(steps: &[GateStep], duration: Duration) -> String {
             chosen.push((step, fault));
         }
     }
+    chosen.into_iter().map(|(_, fault)| fault).collect()
+}
 
+/// Returns rules at fixed times that fill a duration. The faults take turns, each with as much time
+/// to recover as it lasts.
+pub(super) fn at_fixed_times(steps: &[GateStep], duration: Duration) -> String {
+    let chosen = one_of_each_kind(steps);
     let count = chosen.len().max(TIMED_FAULTS_MIN);
     let period_ms = duration.as_millis() as u64 / count as u64;
     let lasts = duration_words(Duration::from_millis(period_ms / 2));
     let mut text = String::new();
-    for (number, (_, fault)) in (0..).zip(chosen.iter().cycle().take(count)) {
+    for (number, fault) in (0..).zip(chosen.iter().cycle().take(count)) {
         let at = duration_words(Duration::from_millis(number * period_ms + period_ms / 4));
         text += &format!("  - {{ at: {at}, for: {lasts}, {fault} }}\n");
     }

@@ -183,6 +183,11 @@ impl Validation<'_> {
                     "a trigger after 0 operations fires immediately: write `at: 0s`",
                 );
             }
+            Trigger::Requests(count) => {
+                self.require(*count > 0, &path, "must be at least one request");
+                let message = "only test commands send `requests`: wait for `operations` instead";
+                self.require(self.workload.workload.suite().is_some(), &path, message);
+            }
             Trigger::Message(event) => {
                 self.message_kinds(&path, &event.kinds);
                 let path = extended(&path, ["nth".into()]);

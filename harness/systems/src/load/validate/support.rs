@@ -186,13 +186,16 @@ impl Validation<'_> {
         let name = &file.name;
         let message = match trigger {
             Trigger::Operations(_) | Trigger::Served(_) => return,
-            Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_)
+            Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_) | Trigger::Requests(_)
                 if !file.is_existing_cluster() =>
             {
                 return;
             }
             Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_) => {
                 format!("{name} is an existing cluster, whose processes Faultline cannot watch")
+            }
+            Trigger::Requests(_) => {
+                format!("{name} is an existing cluster, whose traffic Faultline cannot see")
             }
             Trigger::Leader(_) if file.reports_leader() => return,
             Trigger::Leader(_) => file.why_leader_is_unknown(),

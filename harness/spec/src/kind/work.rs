@@ -27,7 +27,8 @@ pub struct Work {
     /// The kind of object; needed unless `object` is given.
     #[serde(default = "unknown")]
     pub kind: ObjectKind,
-    /// The object file that defines a custom object, relative to the workload.
+    /// The object file that defines a custom object, relative to the workload. It needs a system
+    /// file.
     #[serde(default)]
     pub object: Option<PathBuf>,
     /// What that file says.
@@ -51,18 +52,20 @@ pub struct Work {
     #[serde(default)]
     pub grow_only: bool,
     /// `stream`: whether consumers commit their offsets, and read them back at the end of a stream.
+    /// The built-in Redis and PostgreSQL clients do not support that.
     #[serde(default)]
     pub commits: bool,
     /// `stream`: whether the log may drop any entry but its last.
     #[serde(default)]
     pub compacted: bool,
-    /// `stream`: the most sends that a client has in flight at a time; default 1.
+    /// `stream`: the most sends that a client has in flight at a time; default 1. The acknowledged
+    /// ones must keep their order, unless `delivery` is `at-least-once`. It needs a client adapter.
     pub in_flight: Option<u32>,
     /// `stream`: the fraction of transactions that their client aborts; default 10%.
     pub aborts: Option<units::Share>,
     /// `stream`, `set-full`: whether a poll or read must return everything that was acknowledged
     /// before it began. That is the default for a set that is not `eventual`, and for a stream of
-    /// the reference node.
+    /// the reference node. If it is false for such a set, only one node is read in the end.
     pub linearizable: Option<bool>,
     /// `list-append`, `rw-register`, `stream`: the most steps in a transaction; default 4.
     pub txn_length: Option<u32>,
@@ -72,8 +75,11 @@ pub struct Work {
     pub writes_per_key: Option<u32>,
     /// With `writes_per_key`: the number of keys that are in use at a time; default 4.
     pub active_keys: Option<u32>,
-    /// Whether clients write the value 0. By default they do, unless the system may have 0 for a
-    /// missing value (docs/workload-kinds.md).
+    /// Whether clients write the value 0, once per register and once per run to other objects. By
+    /// default they do, with some exceptions. With a system file, a `register` gets it only in `k0`
+    /// after the final reads, and an `rw-register` or `queue` never. Transactions and streams of
+    /// Maelstrom programs do not get it either. With `initial` or `expect.copies`, it is never
+    /// written, and `true` is an error.
     pub zero: Option<bool>,
     /// `list-append`, `rw-register`: the consistency model that transactions must satisfy, such as
     /// `snapshot-isolation` (docs/consistency.md); default `strict-serializable`.
@@ -84,7 +90,8 @@ pub struct Work {
     pub accounts: Option<u32>,
     /// `bank`: the initial balance of each account; default 100.
     pub balance: Option<u32>,
-    /// `bank`: whether a balance may be below zero.
+    /// `bank`: whether a balance may be below zero. By default, a transfer must be rejected if the
+    /// funds are insufficient.
     #[serde(default)]
     pub negative_balances: bool,
     /// `broker`: how often a message is delivered: `at-least-once` (default), `at-most-once`, or
@@ -92,7 +99,8 @@ pub struct Work {
     #[serde(default)]
     #[schemars(schema_with = "guarantees")]
     pub delivery: Option<Guarantee>,
-    /// `lease`: the time to live; default 2s.
+    /// `lease`: the time to live, from 100ms to 5s; default 2s. Clients let half of their leases
+    /// expire.
     #[serde(default, with = "units::SomeDurationText")]
     pub ttl: Option<Duration>,
     /// `lease`: how much sooner a lease may expire, to allow for clock drift; default 1% of `ttl`.
@@ -100,40 +108,55 @@ pub struct Work {
     pub drift: Option<Duration>,
     /// The initial value of every object, or a map of initial values by key; default empty. For a
     /// set or a list, give a list of elements. The run initializes empty objects; if one holds
-    /// another value, the verdict is unknown.
+    /// another value, the verdict is unknown. A `counter` takes a sum. `queue`, `broker`, `lock`,
+    /// `lease`, `pn-counter`, `unique-ids` and `stream` always start empty.
     pub initial: Option<Value>,
-    /// `commands`: an Antithesis test template, or a directory of templates.
+    /// `commands`: an Antithesis test template, or a directory of templates of which the seed picks
+    /// one. It replaces `first`, `drivers` and `eventually`. An absolute path is looked up in the
+    /// images and mounts of the nodes first.
     pub(super) template: Option<Template>,
-    /// `commands`: commands that run once, in order, before the faults.
+    /// `commands`: commands that run once, in order, before the faults. Each command is a list of
+    /// words, and each word is a template.
     pub(super) first: Option<Vec<Vec<Template>>>,
-    /// `commands`: commands that run repeatedly and concurrently, under faults.
+    /// `commands`: commands that run repeatedly and concurrently, under faults. `clients.count` of
+    /// them run at a time, and `clients.rate` limits how often they start, by default to `100/s`.
     pub(super) drivers: Option<Vec<Vec<Template>>>,
-    /// `commands`: commands that run once, in order, after the heal.
+    /// `commands`: commands that run once, in order, after the final heal and the drivers.
     pub(super) eventually: Option<Vec<Vec<Template>>>,
     /// `commands`: in place of drivers, one command that runs once and requests its own faults. Its
     /// words are no templates, and `duration` is its time limit.
     pub(super) test: Option<Vec<String>>,
     /// `commands`: the kinds of fault for which nodes are prepared at their start, so that commands
-    /// can request them, such as `disk` and `power_loss`.
+    /// can request them. `disk`, `power_loss`, `messages`, `members` and `replace` must be listed.
+    /// For an existing cluster, list every kind that commands request.
     pub(super) prepare_for: Option<Vec<String>>,
-    /// `commands`: the roles or nodes in which they run, and whose faults they share.
+    /// `commands`: the roles or nodes in which they run, and whose faults they share. By default
+    /// they run in the nodes whose image has the `template`, or else beside the cluster. With
+    /// several nodes, each driver runs in a random one that is up, and the first and final commands
+    /// run in the first.
     pub(super) on: Option<Names>,
-    /// `commands`: where relative paths begin; default the directory of the file that names them.
+    /// `commands`: the base of relative paths and of `{{ here }}`. Commands that run beside the
+    /// cluster start there. The default is the directory of the file that names them.
     pub(super) directory: Option<PathBuf>,
-    /// `commands`: more environment variables.
+    /// `commands`: more environment variables. Their values are templates.
     pub(super) environment: Option<BTreeMap<String, Template>>,
-    /// `commands`: how long to wait for the setup record of an SDK. By default none is needed.
+    /// `commands`: how long to wait for the record of an SDK that setup is complete, after the
+    /// system file's `ready` and `setup`. By default none is needed.
     #[serde(default, with = "units::SomeDurationText")]
     pub(super) await_setup: Option<Duration>,
-    /// `commands`: when drivers may exit with any code; default `never`.
+    /// `commands`: `during-incidents` allows any exit code of a driver that a fault can have
+    /// reached, but no crash. The default is `never`.
     pub(super) drivers_may_fail: Option<MayFail>,
     /// `commands`: the exit codes that are *info*, such as that of a broken connection.
     pub(super) info_exits: Option<Vec<u8>>,
     /// `commands`: a nonzero exit is *info* if the output matches this regular expression.
     pub(super) info_output: Option<String>,
-    /// `commands`: a driver or final command succeeds only if its output matches this regex.
+    /// `commands`: a driver or final command succeeds only if its output matches this regex. It is
+    /// ignored for a driver that never matches it, if another one does, and for a final command
+    /// that prints nothing.
     pub(super) ok_output: Option<String>,
-    /// `commands`: the messages of the assertions that every run must reach, or `all`.
+    /// `commands`: the messages of the assertions that every run must reach, or `all`. A run that
+    /// misses one is unknown. By default none is required.
     pub(super) require: Option<Names>,
     /// These keys, merged with those of the system file.
     #[serde(skip)]

@@ -43,13 +43,14 @@ pub struct CommandHook {
 struct RawHook {
     /// Whether the response means that the action succeeded.
     when: Option<Expression>,
-    /// The command that begins the fault on a node.
+    /// The command that begins the fault on a node. It runs once for each node, without a shell.
     begin: Option<Vec<Template>>,
-    /// The command that ends it.
+    /// The command that ends it. Without it, Faultline only waits until the node is ready.
     end: Option<Vec<Template>>,
     /// A request that checks whether a node is ready again; defaults to the system file's own.
     ready: Option<Asked<HookRules>>,
-    /// A request that checks whether the fault is active on a node.
+    /// A request that checks whether the fault is active on a node. By default, the node must stop
+    /// being ready or leave clients without a response. For a partition, a new leader also counts.
     effect: Option<Asked<HookRules>>,
     /// The timeout for each command, and then for the node to become ready; default 30s.
     #[serde(default, with = "units::SomeDurationText")]

@@ -68,17 +68,23 @@ pub(crate) const INITIALIZE_LIMIT: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SystemFile {
-    /// A built-in system, whose sections this file has too, except those that it defines itself.
+    /// A built-in system, whose sections this file has too, except those that it defines itself. It
+    /// does not inherit `name`, and it inherits `transfer`, `rejoined` and `members` only together
+    /// with the nodes. A section that needs files beside the built-in system file is refused.
     extends: Option<String>,
     /// The name of the system; defaults to that of its directory.
     #[serde(default)]
     pub name: String,
-    /// What to install if an executable is missing.
+    /// What to install if an executable is missing. The run prints this advice, and exits with code
+    /// 4.
     pub install: Option<String>,
-    /// The values that a workload can change, with their defaults.
+    /// The values that a workload can change, with their defaults. `{ secret_env: NAME }` reads a
+    /// secret from the environment. With `env_file: .env` beside it, an unset variable comes from
+    /// that file, expanded as by Compose. `{ secret_file: PATH }` reads a file, without its last
+    /// newline. Paths are relative to the system file.
     #[serde(default)]
     pub with: BTreeMap<String, Value>,
-    /// Other values, by the name of a version.
+    /// Other values for the keys of `with`, by the name of a version.
     #[serde(default)]
     pub versions: BTreeMap<String, BTreeMap<String, Value>>,
     /// The guarantees that the system documents, and their sources, keyed by the check that detects
@@ -90,28 +96,49 @@ pub struct SystemFile {
     /// Groups of nodes with their own program, by name; instead of `node`.
     #[serde(default)]
     roles: Roles,
+    /// Which `/tmp` the processes of a run see; default `own`, or `shared` without mount
+    /// namespaces. New entries of a private one are in memory. If the host allows namespaces, each
+    /// node also has its own `/dev/shm` and IPC. A power loss empties those, but a kill does so
+    /// only in an image.
     #[serde(default)]
     pub(crate) tmp: Tmp,
-    /// The nodes of an existing cluster.
+    /// The nodes of an existing cluster. Each has a `name` of letters, digits, `-`, `_` and `.`,
+    /// and an `address`, which is an IP address or a host name. Any other key is a value for
+    /// templates, such as `node.port`.
     #[serde(default)]
     pub nodes: Vec<ExistingNode>,
     /// When a node is ready. Optional if each role has its own.
     ready: Option<Asked<ReadyRules>>,
     /// When a node has caught up with the others after a fault. A gate waits for that before its
-    /// next fault. Unlike `ready`, it need not hold while other nodes are down.
+    /// next fault. Unlike `ready`, it need not hold while other nodes are down. Clients also wait
+    /// until every voter has passed it. Without it, a gate waits until the nodes have served, and
+    /// before a disk fault until its targets write.
     pub(crate) rejoined: Option<Asked<HookRules>>,
-    /// Steps that run in order when the nodes are ready.
+    /// Steps that run in order when the nodes are ready. On an existing cluster, they run again in
+    /// every run.
     #[serde(default)]
     pub(crate) setup: Vec<Step>,
     /// Whether runs start from the data of a cluster that was formed and shut down before: `true`,
-    /// or an expression of `with`.
+    /// or an expression of `with`. Such a start skips `initialize`, `initial_files` and the steps
+    /// of `setup` without `every: start`, and its templates see `node.prepared`. The cluster forms
+    /// in another directory with the seed 0, so its data must not contain its own path. Its nodes
+    /// shut down in reverse order. A single run gains no time. Existing clusters and those with
+    /// `links: proxy` cannot be prepared.
     pub(crate) prepare: Option<Expression>,
     pub(crate) recover: Option<RecoverRules>,
-    /// How to find the leader.
+    /// How to find the leader: a request, a log line, a list of those, or `none`. Requests go to
+    /// each node every 100ms. While no node says that it leads, operations with `routing: leader`
+    /// fail without being sent; with only a log line, they go to the node that logged last. With
+    /// `none`, the targets `leader`, `follower` and `followers` are refused, except in gates and
+    /// swarms.
     #[serde(default)]
     pub(crate) leader: Leadership,
     pub(crate) key_leader: Option<KeyLeaderRules>,
-    /// Whether several nodes lead at once, each for a part of the data.
+    /// Whether several nodes lead at once, each for a part of the data. The target `leader` is then
+    /// a random one, a `follower` leads no shard, and `routing: leader` tries the leaders in turn.
+    /// Checks require service only while at most one voter is unhealthy, and a success on any shard
+    /// counts. `leader.log`, `term`, `digest` and `links.read` are refused, because they assume a
+    /// single group.
     #[serde(default)]
     pub sharded: bool,
     pub(crate) digest: Option<Asked<DigestRules>>,
@@ -152,9 +179,11 @@ pub struct SystemFile {
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LinkRules {
-    /// The protocol between nodes, if Faultline can decode it.
+    /// The protocol between nodes, if Faultline can decode it. The nodes must talk without TLS,
+    /// over the default network.
     pub read: Option<Protocol>,
-    /// The TCP port at which nodes listen for each other, if it is not the default of the protocol.
+    /// The TCP port at which nodes listen for each other; default 2380 for `etcd-raft`, and 8300
+    /// for `hashicorp-raft`.
     pub port: Option<u16>,
 }
 
@@ -162,14 +191,17 @@ pub struct LinkRules {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReadyRules {
-    /// By default any response counts, except that of a failed command.
+    /// Whether the response comes from a ready node. By default any response counts, except that of
+    /// a failed command.
     pub(crate) when: Option<Expression>,
-    /// Something on which all nodes must agree.
+    /// A value that must be equal on all nodes with this probe before clients start, such as the
+    /// name of the leader. It is tested after `setup`.
     pub(crate) agree: Option<Expression>,
     /// How long a start may take.
     #[serde(default = "ready_limit", with = "units::DurationText")]
     pub(crate) within: Duration,
-    /// The time from the first start of a node to its first probe. It is part of `within`.
+    /// The time from the first start of a node to its first probe. It is part of `within`. Use it
+    /// for a node that begins with a temporary server.
     #[serde(default, with = "units::SomeDurationText")]
     pub(crate) delay: Option<Duration>,
     /// How long one probe may take; default 10s for a command, and 1s for other requests.
@@ -242,7 +274,10 @@ pub(crate) struct LeaderRules {
 pub(crate) struct DigestRules {
     /// The digest, such as a hash of all keys.
     pub(crate) value: Expression,
-    /// The last log entry that the state includes. Digests of equal indexes must be equal.
+    /// The last log entry that the state includes. Digests of equal indexes must be equal. With it,
+    /// nodes are also asked four times a second during the run, and a sample counts if a node gives
+    /// it twice in a row. A node that never reaches the index of the others is not compared, but it
+    /// is reported if it stands still.
     pub(crate) index: Option<Expression>,
 }
 
@@ -251,10 +286,10 @@ pub(crate) struct DigestRules {
 #[serde(deny_unknown_fields)]
 pub(crate) struct LogRules {
     /// The lines that the server logs on purpose, although they look like a failed assertion, a
-    /// panic or a memory error.
+    /// panic or a memory error. A process that logs such a line has not crashed by it.
     #[serde(default)]
     pub(crate) allow: Vec<request::Pattern>,
-    /// Further lines that are violations.
+    /// Regular expressions for further lines that are violations.
     #[serde(default)]
     pub(crate) convict: Vec<request::Pattern>,
 }

@@ -19,22 +19,26 @@ use crate::RestartPolicy;
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeSpec {
     /// The OCI image that the node runs from: a name in a registry, `docker-archive:FILE`,
-    /// `oci-archive:FILE`, `oci:DIRECTORY` or `docker-daemon:NAME`.
+    /// `oci-archive:FILE`, `oci:DIRECTORY` or `docker-daemon:NAME`. Its template sees only `with`.
     pub(crate) image: Option<Template>,
-    /// With an image, it replaces the entrypoint and the command.
+    /// A name on `PATH`, or with a slash a path relative to the system file. With an image, it
+    /// replaces the entrypoint and the command.
     pub(crate) program: Option<Template>,
     /// The arguments with which the program prints its version, for bug reports.
     pub(crate) version: Option<Vec<Template>>,
-    /// With an image, they replace its command.
+    /// The arguments of the program. An empty one is omitted. With an image, they replace its
+    /// command. A literal `""` is kept.
     #[serde(default)]
     pub(crate) arguments: Vec<Template>,
-    /// Environment variables, by name.
+    /// Environment variables, by name. With an image, they are added to its own, and nothing is
+    /// inherited from your shell.
     #[serde(default)]
     pub(crate) environment: BTreeMap<String, Template>,
     /// The working directory of the process, which also receives its core dumps. Defaults to a
-    /// private view of that of `faultline`.
+    /// private view of that of `faultline`. With an image, it defaults to `WORKDIR`, and is created
+    /// if it is missing.
     pub(crate) working_directory: Option<Template>,
-    /// Files that are written before every start.
+    /// Files that are written into the directory `node.files` before every start.
     #[serde(default)]
     pub(crate) files: BTreeMap<String, Template>,
     /// Files that are written before the first start only, because the system changes them.
@@ -43,19 +47,22 @@ pub(crate) struct NodeSpec {
     /// Commands that run before the first start.
     #[serde(default)]
     pub(crate) initialize: Vec<Vec<Template>>,
-    /// Commands that run before every start, where the node runs.
+    /// Commands that run before every start, after `initialize`. They run in the node, like `exec`.
     #[serde(default)]
     pub(crate) before_start: Vec<Vec<Template>>,
-    /// Sidecar processes, which start and stop with the node.
+    /// Sidecar processes, which start and stop with the node. They share its address and its
+    /// faults. If a `disk` or `limit` fault makes one exit, the whole node restarts.
     #[serde(default)]
     pub(crate) sidecars: BTreeMap<String, SidecarSpec>,
-    /// The user to run as, if the harness runs as root. With an image, a user of the image.
+    /// The user to run as, if the harness runs as root. With an image, a user of the image. Write
+    /// that as `user` or `user:group`, by name or number; it defaults to `USER`.
     pub(crate) user: Option<String>,
     /// The directories of the image that disk faults act on. Defaults to its volumes.
     #[serde(default, deserialize_with = "one_or_more")]
     #[schemars(with = "Option<OneOrMore>")]
     pub(crate) data: Option<Vec<String>>,
-    /// Files and directories of the host, by the path at which the image can read them.
+    /// Files and directories of the host, by the path at which the image can read them. They are
+    /// read-only, as in `{ /etc/app.conf: app.conf }`.
     #[serde(default)]
     pub(crate) mounts: BTreeMap<String, Template>,
     /// Directories of the image that are in memory, and empty at each start.
@@ -65,7 +72,8 @@ pub(crate) struct NodeSpec {
     /// directory of the run, or `NODE:/PATH` for one in the `data` of another node.
     #[serde(default)]
     pub(crate) shared: BTreeMap<String, Template>,
-    /// The host name within the image. Defaults to the name of the node.
+    /// The host name within the image. Defaults to the name of the node. It also resolves on all
+    /// nodes.
     pub(crate) hostname: Option<Template>,
     /// More host names under which all nodes find this one.
     #[serde(default)]
@@ -75,9 +83,14 @@ pub(crate) struct NodeSpec {
     pub(crate) ports: Vec<u16>,
     #[serde(default)]
     pub(crate) stop: StopSpec,
+    /// The order in which nodes start; default `together`.
     #[serde(default)]
     pub(crate) start: StartOrder,
-    /// After which exits the node is started again. A crash is a violation all the same.
+    /// After which exits the node is started again; default `no`. A crash is a violation all the
+    /// same. The node restarts one second after it or a sidecar has exited, unless a fault keeps it
+    /// down. As in Docker, and unlike in systemd, it is never given up, except at its first start
+    /// after `ready.within`. After the final heal it must get ready, and then stay up for 5s or
+    /// exit with 0.
     #[serde(default)]
     pub(crate) restart: RestartPolicy,
 }
@@ -188,9 +201,12 @@ fn one_or_more<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SidecarSpec {
+    /// The program of the sidecar.
     pub(crate) program: Template,
+    /// Its arguments.
     #[serde(default)]
     pub(crate) arguments: Vec<Template>,
+    /// Its environment variables, by name.
     #[serde(default)]
     pub(crate) environment: BTreeMap<String, Template>,
 }
@@ -199,10 +215,12 @@ pub(crate) struct SidecarSpec {
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct StopSpec {
-    /// Defaults to the stop signal of the image, or else `TERM`.
+    /// Defaults to the stop signal of the image, or else `TERM`. It cannot be a real-time signal
+    /// such as `RTMIN+3`.
     #[serde(deserialize_with = "signal")]
     #[schemars(with = "String")]
     signal: Option<Signal>,
+    /// How long a shutdown may take.
     #[serde(with = "units::DurationText")]
     pub(crate) grace: Duration,
 }

@@ -2,7 +2,9 @@
 //!
 //! A hash can change while the index stays, as when etcd compacts its history. One replica may then
 //! be asked just before that change, and another just after it. So two replicas have diverged only
-//! if they differ twice in a row.
+//! if they differ twice in a row. A single difference passes if several replicas have changed their
+//! hash at one index in that run, and is otherwise unknown. Two hashes also count as equal if a
+//! majority has reported both at that index.
 
 use std::collections::{BTreeMap, BTreeSet};
 

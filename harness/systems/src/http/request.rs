@@ -16,7 +16,7 @@ const STANDARD_METHODS: [&str; 9] =
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HttpRequest {
-    /// The method; default GET.
+    /// The method; default GET. Standard methods are sent in upper case.
     #[serde(default, deserialize_with = "method")]
     #[schemars(with = "String")]
     pub method: Method,
@@ -25,17 +25,19 @@ pub struct HttpRequest {
     /// The headers by name. One with an empty value is left out.
     #[serde(default)]
     pub headers: BTreeMap<String, Template>,
-    /// The body, as JSON.
+    /// The body, as JSON. A string that is exactly one expression keeps the type of its value.
     pub json: Option<JsonTemplate>,
     /// The body, as the fields of a form.
     pub form: Option<BTreeMap<String, Template>>,
     /// The body, as plain text.
     pub text: Option<Template>,
     pub tls: Option<TlsSpec>,
+    /// Basic authentication. The default is a percent-encoded `user:password@` in the URL.
     pub auth: Option<BasicAuth>,
 }
 
-/// The settings for TLS. Files are in PEM format, and relative to the system file.
+/// The settings for TLS. Files are in PEM format, and relative to the system file. A failed
+/// handshake makes an operation *fail*, and the client then reads the files again.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TlsSpec {
@@ -43,11 +45,11 @@ pub struct TlsSpec {
     pub ca: Option<Template>,
     /// The client's certificate, followed by any intermediate ones.
     pub certificate: Option<Template>,
-    /// The private key of `certificate`.
+    /// The unencrypted private key of `certificate`.
     pub key: Option<Template>,
-    /// The name that the server's certificate must have. Default: the host that is contacted.
+    /// A subject alternative name of the server's certificate. Default: the host that is contacted.
     pub server_name: Option<Template>,
-    /// `false` accepts any certificate of the server.
+    /// `false` accepts any certificate of the server. Default: `true`.
     pub verify: Option<bool>,
 }
 
@@ -55,8 +57,9 @@ pub struct TlsSpec {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BasicAuth {
+    /// The name of the user.
     pub user: Template,
-    /// Default empty.
+    /// The password; default empty.
     pub password: Option<Template>,
 }
 

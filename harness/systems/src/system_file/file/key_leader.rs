@@ -5,12 +5,14 @@ use serde::Deserialize;
 
 use super::request::Pattern;
 
-/// How to find the leader of a key, such as that of a Kafka partition.
+/// How to find the leader of a key, such as that of a Kafka partition. These leaders are only
+/// targets of faults, as in `leader of k0`. Checks, clients and events use `leader`.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct KeyLeaderRules {
     /// The line that a new leader logs. Its group `key` captures the key, and the optional group
-    /// `term` a number that grows with each leader of that key.
+    /// `term` a number that grows with each leader of that key. The node with the highest term
+    /// leads until its process ends. Without that group, the last line counts.
     pub(crate) log: Pattern,
 }
 

@@ -109,6 +109,7 @@ const PATTERN_BYTES_MAX: usize = 1024 * 1024;
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TcpRequest {
+    /// The port to connect to.
     pub(crate) port: Template,
     /// The data to send; the response is then read to its end. Without it, connecting is enough.
     pub(crate) send: Option<Template>,

@@ -27,16 +27,18 @@ pub(super) struct RoleSpec {
     pub(super) name: String,
     /// The number of nodes, named ROLE-1, ROLE-2, …; defaults to `system.nodes` of the workload.
     count: Option<u32>,
-    /// The names of the nodes, instead of `count`.
+    /// The names of the nodes, instead of `count`. They consist of letters, digits, `-`, `_` and
+    /// `.`, and are also host names.
     names: Option<Vec<String>>,
     /// How to start a node.
     node: NodeSpec,
     /// When a node is ready; defaults to the file's `ready`.
     pub(super) ready: Option<Asked<ReadyRules>>,
-    /// The roles whose nodes must be ready before the first start of these.
+    /// The roles whose nodes must be ready before the first start of these. Restarts do not wait
+    /// for them.
     #[serde(default)]
     after: Vec<String>,
-    /// Whether the nodes count for majorities.
+    /// Whether the nodes count for majorities, `expect.copies`, `members` and `links`.
     #[serde(default = "yes")]
     votes: bool,
     /// Whether clients use the nodes.
@@ -44,7 +46,8 @@ pub(super) struct RoleSpec {
     serves: bool,
     /// Whether the file's `leader` applies to the nodes; defaults to `votes`.
     leader: Option<bool>,
-    /// Whether the file's `digest` applies to the nodes; defaults to `votes`.
+    /// Whether the file's `digest` applies to the nodes; defaults to `votes`. It is false for an
+    /// arbiter, which holds no data, and true for a read replica.
     digest: Option<bool>,
 }
 

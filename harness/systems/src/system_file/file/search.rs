@@ -16,11 +16,14 @@ use super::{ClientSpec, Request, SystemFile};
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct SearchRules {
-    /// The cluster sizes, the usual one first. The default depends on how nodes find their peers.
+    /// The cluster sizes, the usual one first. The default is 3 and 5 if a template uses `nodes` or
+    /// `peers`, or if a role has no size. It is 3 for a file that only names `n1` or `n2`, and
+    /// otherwise 1.
     pub nodes: Vec<u32>,
-    /// For keys of `with`, the values under which the guarantees hold.
+    /// For keys of `with`, the values under which the guarantees hold. By default, a search uses
+    /// only the values of `with`.
     pub with: BTreeMap<String, Vec<Value>>,
-    /// The faults, clients, hooks and versions to omit.
+    /// The faults, clients, hooks and versions to omit, or `rest`.
     pub skip: BTreeSet<String>,
     /// The versions to which a node of the default version may be upgraded.
     pub upgrades: Vec<String>,
@@ -30,7 +33,8 @@ pub struct SearchRules {
     pub workloads: BTreeMap<String, Map<String, Value>>,
     /// How to make a node catch up by a snapshot, and how to see that it did.
     pub snapshots: Option<Snapshots>,
-    /// The clients' timeout, for operations that get slower as the data grows.
+    /// The clients' timeout, for operations that get slower as the data grows. By default it is
+    /// measured.
     #[serde(with = "units::SomeDurationText")]
     pub timeout: Option<Duration>,
 }

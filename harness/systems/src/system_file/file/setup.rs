@@ -33,7 +33,8 @@ pub(crate) struct Step {
 enum Every {
     /// On every node, one after the other.
     Node,
-    /// The same, and again on each node that restarts.
+    /// The same, and again on each node that restarts. That node is not ready until the step has
+    /// succeeded, and `within` limits each attempt. Existing clusters do not support it.
     Start,
 }
 
@@ -50,12 +51,16 @@ pub(crate) enum Action {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct StepRules {
-    /// Instead of a request: a program or an image that runs once, with the keys of `node`.
+    /// Instead of a request: a program or an image that runs once, with the keys of `node`. It must
+    /// exit with 0.
     run: Option<Box<NodeSpec>>,
     /// The node that receives the request, or a role for its first node; default the first node.
     /// With `every`, a role means all its nodes, and the default is all nodes.
     on: Option<String>,
     every: Option<Every>,
+    /// Expressions of the response, whose values later templates see as the strings `kept.NAME`.
+    /// They are masked like secrets. `ready` first runs before they exist, so it needs the filter
+    /// `default`. This key cannot be used with `every` or `prepare`.
     #[serde(default)]
     keep: Keep,
     /// Whether the response means that the step succeeded; by default any that is not an error.

@@ -16,13 +16,15 @@ const COMMAND_PAUSE: Duration = Duration::from_millis(500);
 /// A name must fit into a fingerprint.
 const NAME_CHARS_MAX: usize = 80;
 
-/// The invariants of the responses to a request that is repeated throughout a run.
+/// The invariants of the responses to a request that is repeated throughout a run. With roles, it
+/// goes only to the nodes to which `leader` applies.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StatusRules {
     /// The pause between two requests to a node. Default: 20ms, or 500ms for a command.
     every: Option<Pause>,
-    /// The invariants, by name.
+    /// The invariants, by name. A name consists of letters, `-` and `_`. A response is skipped if
+    /// an expression fails, or gives none or the wrong type.
     pub(crate) invariants: BTreeMap<String, Invariant>,
 }
 
@@ -30,17 +32,24 @@ pub(crate) struct StatusRules {
 #[schemars(inline)]
 struct Pause(#[serde(with = "units::DurationText")] Duration);
 
-/// One of `holds`, `never_decreases` and `agree`. If it uses `peer`, it applies to each peer.
+/// One of `holds`, `never_decreases` and `agree`. If it uses `peer`, it applies to each peer, until
+/// a fault takes the data of that peer.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Invariant {
-    /// The responses to which it applies. Default: all that are not errors.
+    /// The responses to which it applies. Default: all that are not errors. Errors count only if it
+    /// uses `status` or `exit`.
     pub(crate) when: Option<Expression>,
     /// A condition that is true of each response.
     holds: Option<Expression>,
-    /// A number that does not decrease until the node restarts.
+    /// A number that does not decrease until the node restarts, `per` changes or `when` is false.
+    /// If a supervisor within the node restarts the server, put the pid of the server into `per`.
+    /// An existing cluster needs `across_restarts`, because its restarts are not seen either.
     never_decreases: Option<Expression>,
     /// Whether `never_decreases` also holds across restarts, as for a term that is stored on disk.
+    /// The number then starts over only if `per` changes, or if a fault takes the data of the node.
+    /// The node must report only what it has stored. It soon learns a lost term from its peers, so
+    /// this needs a fault that kills all nodes.
     #[serde(default)]
     pub(crate) across_restarts: bool,
     /// A value that is the same on all nodes, at all times.

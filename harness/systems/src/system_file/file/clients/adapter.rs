@@ -8,11 +8,14 @@ use serde::Deserialize;
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AdapterSpec {
+    /// The program of the adapter.
     pub(crate) program: Template,
+    /// Its arguments.
     #[serde(default)]
     arguments: Vec<Template>,
     /// Whether the adapter's library finds the right node for each request. A client then starts
-    /// one adapter for all nodes, instead of one for each.
+    /// one adapter for all nodes, instead of one for each. `routing` has no effect then, and an
+    /// operation names a node only if its reply has `served_by`.
     #[serde(default)]
     pub(crate) all_nodes: bool,
 }

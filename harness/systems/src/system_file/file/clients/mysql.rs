@@ -7,22 +7,27 @@ use serde::Deserialize;
 use crate::http::{Tls, TlsSpec};
 use crate::system_file::file::request::port;
 
-/// How clients use MySQL or MariaDB.
+/// How clients use MySQL or MariaDB. An error before `COMMIT` is *fail*. Every error of `COMMIT` is
+/// *info*, because during a partition Galera reports deadlocks for transactions that other nodes
+/// commit.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MysqlSpec {
-    /// Default 3306.
+    /// The server's port; default 3306.
     port: Option<Template>,
     /// `read-uncommitted`, `read-committed`, `repeatable-read` or `serializable`.
     isolation: Template,
-    /// Default `root`.
+    /// An account that uses `mysql_native_password` or `caching_sha2_password`; default `root`.
     user: Option<Template>,
-    /// Default empty.
+    /// Its password; default empty.
     password: Option<Template>,
+    /// The settings for TLS, which the server must then offer. By default, the client uses none.
+    /// The certificate that MySQL generates has no alternative name, so it needs `verify: false`.
     tls: Option<TlsSpec>,
-    /// Default `faultline`. It is created if it is missing.
+    /// The database; default `faultline`. It is created if it is missing, with one InnoDB table.
     database: Option<Template>,
-    /// Statements for each new connection, such as `SET wsrep_sync_wait = 1`.
+    /// Statements for each new connection, such as `SET wsrep_sync_wait = 1`. The client then sets
+    /// `autocommit` and `sql_mode`.
     #[serde(default)]
     session: Vec<Template>,
 }

@@ -7,19 +7,25 @@ use serde::Deserialize;
 use crate::http::{Tls, TlsSpec};
 use crate::system_file::file::request::port;
 
-/// How clients use PostgreSQL.
+/// How clients use PostgreSQL. It may be behind PgBouncer, with session or transaction pooling. An
+/// error before `COMMIT` is *fail*. A `COMMIT` with a warning is *info*, because it may not have
+/// reached the synchronous standby.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PostgresSpec {
-    /// Default 5432.
+    /// The server's port; default 5432.
     port: Option<Template>,
+    /// `read-committed`, `repeatable-read` or `serializable`.
     isolation: Template,
+    /// The user; default `postgres`.
     #[serde(default = "postgres")]
     user: Template,
+    /// The database; default `postgres`.
     #[serde(default = "postgres")]
     database: Template,
-    /// Default empty, for a server that trusts its clients.
+    /// The password for the methods `scram-sha-256`, `md5` and `password`; default empty.
     password: Option<Template>,
+    /// The settings for TLS, which the server must then offer. By default, the client uses none.
     tls: Option<Box<TlsSpec>>,
 }
 

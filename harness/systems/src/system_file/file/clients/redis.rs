@@ -7,18 +7,22 @@ use serde::Deserialize;
 use crate::http::{Tls, TlsSpec};
 use crate::system_file::file::request::port;
 
-/// How clients use Redis.
+/// How clients use Redis. Errors that precede any effect, such as `READONLY` and `LOADING`, are
+/// *fail*, and others are *info*. The client follows `MOVED` and `ASK` within the cluster. A
+/// redirect to any other address is *fail*.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RedisSpec {
-    /// Default 6379.
+    /// The server's port; default 6379.
     port: Option<Template>,
-    /// How many replicas must have a change before it counts as done (`WAIT`).
+    /// How many replicas must have a change before it counts as done (`WAIT`). Otherwise it is
+    /// *info*. By default, the client does not wait.
     wait: Option<Template>,
     /// The ACL user. Default: the default user.
     user: Option<Template>,
-    /// Default empty, for a server without authentication.
+    /// The password; default empty, for a server without authentication.
     password: Option<Template>,
+    /// The settings for TLS. By default, the client uses none.
     pub(crate) tls: Option<Box<TlsSpec>>,
 }
 

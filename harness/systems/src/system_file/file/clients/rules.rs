@@ -19,7 +19,9 @@ pub struct Rules {
     pub(crate) ok: Expression,
     /// The result of the operation.
     pub(crate) value: Option<Expression>,
-    /// For the `read` of a register: the revision of the value, which a later `cas` can use.
+    /// For the `read` of a register: the revision of the value, which a later `cas` can use. Each
+    /// `cas` then begins with that read, and fails without being sent if the value is not `old`.
+    /// Clients also send some outdated revisions, which the server must reject.
     pub(crate) revision: Option<Expression>,
     /// The state of the object forbids it: a cas found another value, a lock is held.
     pub(crate) mismatch: Option<Expression>,

@@ -11,6 +11,10 @@
 //! Messages may wait behind a forgotten one, in an ordered queue or at a prefetch limit. The old
 //! consumers then acknowledge what they forgot. They do so only then, because a message that was
 //! acknowledged cannot show whether the broker would have delivered it again.
+//!
+//! A consumer that forgets a message goes on under a new process in the history, and its late `ack`
+//! has the old one. No message counts as stuck if the old consumers run out of time, or stop early
+//! because a `receive` has an unknown outcome.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,5 +1,20 @@
 //! The operations on streams that depend on the state of a client, as those of
 //! `jepsen.tests.kafka` do: its consumer has keys and positions, and its producer a transaction.
+//!
+//! A `txn` has at least one send, and is *fail* if its client aborts it. `assign` and `subscribe`
+//! take up to four random keys. A consumer begins with all keys, in the group if the mix has
+//! `subscribe`. A `crash` is *info*.
+//!
+//! These parts differ from Jepsen's workload:
+//!
+//! * No transaction only polls, and no operation has both sends and polls outside a transaction.
+//! * The built-in Kafka has a topic for each key, not several keys as partitions of one topic.
+//! * A subscriber commits after every poll only with `commits`, which a group with transactions
+//!   cannot have.
+//! * `assign` and `subscribe` do not prefer keys with unread entries.
+//! * The final polls come from one new client, which begins each key at offset 0.
+//! * Rebalances are not recorded, nor the partial results of a transaction that ends in an error.
+//! * There are no plots of consumer lag or of unseen entries.
 
 use serde_json::{Value, json};
 

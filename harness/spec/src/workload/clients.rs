@@ -25,15 +25,21 @@ pub struct Clients {
     #[serde(default)]
     pub routing: Option<Routing>,
     /// With `routing: leader`, a client that has not been served for this long asks random nodes
-    /// until one serves it. So a `leader` probe that misses the leader causes no outage.
+    /// until one serves it. So a `leader` probe that misses the leader causes no outage. By default
+    /// it never does.
     #[serde(default, with = "units::SomeDurationText")]
     pub reroute_after: Option<Duration>,
     /// How often each client closes its connections between two operations, so that a server which
     /// accepts no new ones has an outage. If left out, clients keep connections that work.
+    /// Connecting counts towards the `timeout` of the next operation. A client adapter is replaced
+    /// instead, but only after it has run for 30 times as long as it takes to start, and not if its
+    /// last operation was not served. If the new adapters hang in `init`, the run is unknown. The
+    /// key has no effect on Maelstrom programs and test commands.
     #[serde(default, with = "units::SomeDurationText")]
     pub reconnect_every: Option<Duration>,
     /// Whether a follower serves reads itself, at the read index of the leader. If not, it
-    /// redirects the client to the leader.
+    /// redirects the client to the leader. Only for the reference node, whose eventually consistent
+    /// workloads need it. Default false.
     #[serde(default)]
     pub follower_reads: bool,
     /// The fraction of reads that target an object which another client has just changed; default
@@ -46,10 +52,13 @@ pub struct Clients {
     pub timeout: Duration,
     /// How long a client retries an operation without a response on other nodes, counted from its
     /// start. Operations that change state are numbered within a session, so each takes effect only
-    /// once. If left out, nothing is retried.
+    /// once. If left out, nothing is retried. Only for the reference node. It must be longer than
+    /// `timeout`. All attempts are one operation in the history, which is *info* if none got a
+    /// response, or if the store evicted the session.
     #[serde(default, with = "units::SomeDurationText")]
     pub retry_for: Option<Duration>,
-    /// The version of the operation generator. It can only be 2, which is the default.
+    /// The version of the operation generator. It can only be 2, which is the default. A stored
+    /// workload with version 1 is read without the key, so its seed gives other operations.
     #[serde(default = "latest_generator")]
     pub generator: u32,
 }
@@ -72,7 +81,8 @@ fn default_timeout() -> Duration {
 #[serde(rename_all = "lowercase")]
 pub enum Routing {
     /// Always the same node, leader or not. Its rejections are recorded. This finds stale responses
-    /// from deposed leaders.
+    /// from deposed leaders. If some node has no client, clients try other nodes after the final
+    /// heal.
     Pinned,
     /// The leader, as far as the client knows it, or as `leader` in the system file says.
     Leader,

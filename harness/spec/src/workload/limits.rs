@@ -12,14 +12,15 @@ use super::units;
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeLimits {
-    /// The size at which a node starts a new segment of its log; default 64MiB.
+    /// The size at which a node starts a new segment of its log; default 64MiB. The minimum is 1kB.
     #[serde(default, with = "units::SomeBytesText")]
     pub segment: Option<u64>,
-    /// The size of the chunks in which a leader sends a snapshot; default 256KiB.
+    /// The size of the chunks in which a leader sends a snapshot; default 256KiB. The minimum is
+    /// 100B.
     #[serde(default, with = "units::SomeBytesText")]
     pub snapshot_chunk: Option<u64>,
     /// The size of the entries in one `append_entries`; default 256KiB. A single entry may be
-    /// larger.
+    /// larger. The minimum is 100B.
     #[serde(default, with = "units::SomeBytesText")]
     pub append_entries: Option<u64>,
     /// The maximum number of non-empty `append_entries` that a leader has in flight to one node;

@@ -73,7 +73,8 @@ impl When {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "FaultRule")]
 pub(crate) struct RawRule {
-    /// Runs the rule once in each period of this length, at a random time.
+    /// Runs the rule once in each period of this length, at a random time. Its faults end within
+    /// that period. If they are late, the next ones wait.
     every: Option<Time>,
     /// Runs the rule once, at this time after the start of the clients.
     at: Option<Time>,
@@ -81,15 +82,20 @@ pub(crate) struct RawRule {
     on: Option<Trigger>,
     /// Runs the rule once the previous such rule has ended, every node is ready and writes succeed.
     after: Option<After>,
-    /// How often the event triggers the rule: a number or `always`. Default 1.
+    /// How often the event triggers the rule: a number or `always`. Default 1. If events occur
+    /// while its faults are active, it fires once more when they end, and the report counts the
+    /// skipped events.
     times: Option<Times>,
     /// Limits a rule with `every` to a part of the run or of its storm, as in `10s..40s`.
     during: Option<Window>,
-    /// How long the faults last: a duration, or `ever` for the rest of the run.
+    /// How long the faults last: a duration, or `ever` for the rest of the run. With `ever`, the
+    /// other nodes must make progress alone. Eventually consistent workloads reject it, because
+    /// their check needs all nodes.
     r#for: Option<Lasts>,
     /// An event that ends the faults earlier.
     until: Option<Trigger>,
-    /// Injects one of these faults, chosen at random.
+    /// Injects one of these faults, chosen at random. The report has a note for one that the run
+    /// never chose.
     #[schemars(with = "Option<Vec<RawFault>>")]
     one_of: Option<Vec<Weighted>>,
     /// Injects all of these faults together.
@@ -179,7 +185,8 @@ impl TryFrom<RawRule> for FaultRule {
 enum After {
     /// The recovery of the cluster.
     Recovery,
-    /// The first start of the cluster.
+    /// The first start of the cluster. Such a rule comes before the others. Clients wait up to 5s
+    /// for its first fault, so it tests a cluster that has served nothing yet.
     Start,
 }
 

@@ -35,11 +35,13 @@ pub struct Workload {
     /// The name of the workload; defaults to the file name without its extension.
     #[serde(default)]
     pub name: String,
-    /// The system under test.
+    /// The system under test. A name alone stands for `kind`, or for `file` if it ends in `.yaml`
+    /// or `.yml`.
     pub system: SystemSection,
-    /// The clients and how they send operations.
+    /// The clients and how they send operations. A gate needs none.
     pub clients: Clients,
-    /// The objects and the operations on them.
+    /// The objects and the operations on them. A name alone stands for `kind`, or for `object` if
+    /// it ends in `.yaml` or `.yml`.
     pub workload: Work,
     /// How long clients and faults run. A gate needs none, because it ends with its last rule.
     #[serde(with = "units::DurationText")]
@@ -54,17 +56,20 @@ pub struct Workload {
     #[serde(default, deserialize_with = "fault_rules")]
     #[schemars(with = "RulesOrNone")]
     pub faults: Vec<FaultRule>,
-    /// The seed of the first run, unless the command line gives one.
+    /// The seed of the first run, unless the command line gives one. By default each run gets a new
+    /// one.
     #[serde(default)]
     pub seed: Option<u64>,
-    /// The number of runs, each with the next seed, unless the command line gives one.
+    /// The number of runs, each with the next seed, unless the command line gives one. Default 1.
     #[serde(default)]
     pub runs: Option<u32>,
     /// Whether to use swarm testing: the seed of each run chooses which faults are enabled, and how
-    /// severe they are.
+    /// severe they are. It enables three quarters of the rules and half of each rule's
+    /// alternatives. It scales periods, durations, fractions, delays and rates by a factor from 0.5
+    /// to 2. Default false.
     #[serde(default)]
     pub swarm: bool,
-    /// The fault budget: how much damage faults may do at once.
+    /// The fault budget: how much damage faults may do at once. Default `unlimited`.
     #[serde(default)]
     pub budget: Budget,
     /// Changes to the default checks, as in `{ add: [monotonic-ids], skip: [state-digests] }`, or a
@@ -74,7 +79,8 @@ pub struct Workload {
     #[serde(default)]
     pub expect: Expectations,
     /// The fingerprints of the violation that this workload is meant to reproduce. A run then says
-    /// whether it found that one or another. This changes no verdict.
+    /// whether it found that one or another. This changes no verdict. `search`, `shrink` and
+    /// `bundle` write it.
     #[serde(default)]
     pub reproduces: Vec<String>,
     /// The text of the file, with what the command line sets and the seed draws in it.
@@ -319,7 +325,7 @@ pub enum Budget {
 #[serde(deny_unknown_fields)]
 pub struct Expectations {
     /// The minimum number of successful operations by name, as in `{ read: 100 }`; default 1 for
-    /// each operation in the mix.
+    /// each operation in the mix. Transactions are called `txn`.
     #[serde(default)]
     pub ok: BTreeMap<String, u64>,
     /// How often each rule of `faults` must have taken effect: one number for all rules, or a list
@@ -328,50 +334,56 @@ pub struct Expectations {
     pub faults: Option<Floors>,
     /// The maximum time from the heal until every kind of operation, key and node works again.
     /// Nodes may take this long, and at least 10s, to learn of changes to eventually consistent
-    /// objects.
+    /// objects. Without the key, a system that needs more than 10s makes the run unknown.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovers_within: Option<Duration>,
     /// The share of its baseline that the system must reach within `recovers_within` of the final
     /// heal, such as `50%`. The baseline is the rate of successful operations before the first
-    /// fault.
+    /// fault. Each kind of operation and each key must reach it. Without the key, less than 25%, or
+    /// 50% in a gate, makes the run unknown.
     #[serde(default)]
     pub recovers_to: Option<units::Share>,
-    /// Whether a rule with `after: recovery` also waits until every node is back, the system
-    /// serves as before, and all digests agree. Clients pause while digests are compared. The
-    /// default is true with `guarantees`.
+    /// Whether a rule with `after: recovery` also waits until every node is back, the system serves
+    /// as before, each kind of operation has succeeded again, and all digests agree. Clients pause
+    /// while digests are compared. If those still differ after 10s, the run goes on to its final
+    /// checks. The default is true with `guarantees`.
     #[serde(default)]
     pub recovers_between_rules: bool,
     /// The warnings that do not make a run of this workload unknown, as in `[low-rate]`.
     #[serde(default)]
     pub allow_warnings: Vec<WarningName>,
     /// How long to wait for a stalled cluster or node, whatever the other limits allow. The run
-    /// then ends early, and does not pass.
+    /// then ends early, and does not pass. Digests at the same index must agree within this time
+    /// too.
     #[serde(default, with = "units::SomeDurationText")]
     pub stall_limit: Option<Duration>,
     /// `queue`, `broker`: how long emptying the queues may take after the heal; default 1m more
-    /// than `redelivers_within`.
+    /// than `redelivers_within`. A `broker` may get this time twice, for its old consumers and for
+    /// its new ones.
     #[serde(default, with = "units::SomeDurationText")]
     pub drains_within: Option<Duration>,
     /// `broker`: how soon an unacknowledged message is redelivered, such as `ack_wait` of NATS, or
-    /// the visibility timeout of SQS. Queues are drained until they have stayed empty for this
-    /// time; default 5s, and 0s for `queue`.
+    /// the visibility timeout of SQS. A drained queue must stay empty for this time. Without the
+    /// key, a `broker` that needs more than 5s is unknown, and a `queue` has no wait.
     #[serde(default, with = "units::SomeDurationText")]
     pub redelivers_within: Option<Duration>,
-    /// The maximum time without a successful operation.
+    /// The maximum time without a successful operation. A duration applies to any operation, and a
+    /// mapping such as `{ read: 2s, write: 5s }` to each named one.
     #[serde(default)]
     pub gap_max: GapMax,
     /// The minimum fraction of operations that succeed, such as `99%`.
     #[serde(default)]
     pub availability: Option<units::Share>,
     /// `maelstrom`: the maximum number of messages between nodes, and between them and services,
-    /// for each operation.
+    /// for each operation. The final reads do not count.
     #[serde(default)]
     pub messages_per_operation: Option<f64>,
     /// How long a healthy majority may accept no write, such as `10s`. In the long form, any
     /// operation counts unless it has `of: writes`.
     #[serde(default)]
     pub progress: Progress,
-    /// The maximum staleness of reads of a `register`. Without it, reads must be linearizable.
+    /// The maximum staleness of reads of a `register`. Without it, reads must be linearizable. With
+    /// it, `bounded-staleness` replaces `linearizable`.
     #[serde(default)]
     pub staleness: Option<Staleness>,
     /// The maximum time from when an element of a `set-full` is known until every read has it, as
@@ -384,7 +396,8 @@ pub struct Expectations {
     /// The maximum time from the end of each fault to the next success.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovery_max: Option<Duration>,
-    /// The minimum number of split votes: terms with several candidates and no leader.
+    /// The minimum number of split votes: terms with several candidates and no leader. Only for the
+    /// reference node.
     #[serde(default)]
     pub split_votes: Option<u64>,
     /// The minimum number of reads that nodes served as followers since their last start.

@@ -112,20 +112,25 @@ pub(super) struct RawStep {
     /// An event that the step waits for before it begins.
     on: Option<Trigger>,
     /// How long to wait for `on` and for the nodes of `name`. After that, the rest of the sequence
-    /// is skipped.
+    /// is skipped. If it waited for `served` or `ready`, the run is then unknown. A slow host
+    /// stretches those two waits.
     within: Option<Time>,
-    /// Names single nodes, as in `{ victim: leader }`. This and later steps refer to `$victim`.
+    /// Names single nodes, as in `{ victim: leader }`. This and later steps refer to `$victim`. A
+    /// node gets only one name, so the step waits until its target is a node without one, by
+    /// default for 5s.
     #[serde(default)]
     name: BTreeMap<String, Target>,
     /// How long a step without faults takes.
     wait: Option<Time>,
-    /// Like `wait`, but the clients send nothing meanwhile.
+    /// Like `wait`, but the clients send nothing meanwhile. Probes go on. An incident still lasts
+    /// until the first write after the rest. Test commands cannot rest.
     rest: Option<Time>,
     /// How long the faults last: a duration, or `ever` for the rest of the run.
     r#for: Option<Lasts>,
     /// An event that ends the faults earlier.
     until: Option<Trigger>,
-    /// The time from the start of this step to the start of the next one.
+    /// The time from the start of this step to the start of the next one. With it, steps can
+    /// overlap.
     next: Option<Time>,
     /// Injects one of these faults, chosen at random.
     #[schemars(with = "Option<Vec<RawFault>>")]

@@ -34,7 +34,8 @@ pub struct SystemSection {
     pub file: Option<PathBuf>,
     /// The number of nodes, named n1, n2, …; default 3, or 1 for a single server, unless the system
     /// file decides it. With roles, the number of nodes of each role that has neither `count` nor
-    /// `names`.
+    /// `names`. A system file decides it by the first size in `search.nodes`. An existing cluster
+    /// does not need the key.
     #[serde(default)]
     pub nodes: u32,
     /// Values for the templates of the system file.
@@ -43,16 +44,18 @@ pub struct SystemSection {
     /// The version of all nodes, as the system file names it.
     #[serde(default)]
     pub version: Option<String>,
-    /// The versions of individual nodes.
+    /// The versions of individual nodes, as in `{ n1: "3.5.1" }`.
     #[serde(default)]
     pub versions: BTreeMap<String, String>,
-    /// The version that the `upgrade` fault switches to.
+    /// The version that the `upgrade` fault switches to; by default the only one.
     #[serde(default)]
     pub next: Option<String>,
     /// The digests that images must have, by their reference in the system file.
     #[serde(default)]
     pub images: BTreeMap<String, String>,
-    /// How nodes are connected. The default depends on the system.
+    /// How nodes are connected. The default is `switch` for a system file, and `relay` for the
+    /// reference node. On a machine without namespaces, it is `proxy` if the system file has
+    /// `ports`, and otherwise `loopback`.
     #[serde(default)]
     pub links: Option<LinkKind>,
     /// `maelstrom`: the program of every node: a path relative to the workload, or a name on the
@@ -65,7 +68,7 @@ pub struct SystemSection {
     /// `maelstrom`: the names of the nodes; default n0, n1, …
     #[serde(default)]
     pub names: Vec<String>,
-    /// `maelstrom`: the mean latency of messages between nodes; default 0ms.
+    /// `maelstrom`: the mean latency of messages between nodes; default 0ms. Clients have none.
     #[serde(default, with = "units::SomeDurationText")]
     pub latency: Option<Duration>,
     /// `maelstrom`: the latency distribution; default `constant`.
@@ -90,40 +93,42 @@ pub struct SystemSection {
     /// the fault `members` can add. Defaults to all.
     #[serde(default)]
     pub members: Option<u32>,
-    /// The minimum election timeout. Each node chooses random timeouts between this and twice as
-    /// much. Defaults to the node's own setting.
+    /// The reference node's minimum election timeout; default 250ms. Each node chooses random
+    /// timeouts between this and twice as much. The first one of a new node is shorter.
     #[serde(default, with = "units::SomeDurationText")]
     pub election_timeout: Option<Duration>,
     /// The first election timeout of every node, which expires at the same instant on all of them.
     /// If left out, each node chooses its own at random.
     ///
     /// With this key, clients and faults do not wait for the first leader, because the first
-    /// election is part of the test.
+    /// election is part of the test. It cannot be combined with `initial` or `bank`.
     #[serde(default, with = "units::SomeDurationText")]
     pub first_election_timeout: Option<Duration>,
-    /// The number of applied entries after which a node takes a snapshot and compacts its log.
-    /// Defaults to the node's own setting.
+    /// The number of applied entries after which the reference node takes a snapshot and compacts
+    /// its log; default 8192.
     #[serde(default)]
     pub snapshot_entries: Option<u64>,
-    /// Lowers internal limits of the node. Small limits make rare code paths run often.
+    /// Lowers internal limits of the reference node. Small limits make rare code paths run often.
+    /// No limit can be raised above its default.
     #[serde(default)]
     pub limits: Option<NodeLimits>,
     /// Whether to observe the messages between nodes even if no fault needs it. The messages show
-    /// which node acts as leader.
+    /// which node acts as leader. It needs the reference node, or `links.read` in the system file.
     #[serde(default)]
     pub observe_messages: bool,
     /// Whether to record which files the nodes write, sync and rename.
     #[serde(default)]
     pub observe_files: bool,
-    /// Whether to record which kinds of request the nodes receive.
+    /// Whether to record which kinds of request the nodes receive. Probes do not count. It needs
+    /// the switch.
     #[serde(default)]
     pub observe_requests: bool,
     /// The least pause between two `status` requests to a node, unless the system file sets
     /// `every`. A longer one saves CPU time, and may miss a brief violation of an invariant.
     #[serde(default, with = "units::SomeDurationText")]
     pub status_pause: Option<Duration>,
-    /// How a leader confirms its leadership before it serves a read. Defaults to the node's own
-    /// setting.
+    /// How the reference node's leader confirms its leadership before it serves a read; default
+    /// `read-index`.
     #[serde(default)]
     pub reads: Option<ReadPath>,
     /// Which directory entries survive a `power_loss`: those that ext4 keeps (default), or those
@@ -132,6 +137,7 @@ pub struct SystemSection {
     pub directory_entries: DirectoryEntries,
     /// Simulates kernel writeback: a file survives a `power_loss` without a sync once it has been
     /// dirty for this long. By default it never does, because no program may rely on writeback.
+    /// With `directory_entries: ext4`, the journal then also commits within 5s.
     #[serde(default, with = "units::SomeDurationText")]
     pub writeback: Option<Duration>,
     /// Whether all files are durable when the clients start, so that a `power_loss` spares those of
@@ -282,7 +288,8 @@ impl SystemSection {
 pub enum ReadPath {
     /// `read-index`: contacts a majority for each read.
     ReadIndex,
-    /// `lease`: holds a leader lease, which relies on its clock.
+    /// `lease`: holds a leader lease, which relies on its clock. That is unsafe if a process can
+    /// pause.
     Lease,
 }
 

@@ -43,22 +43,27 @@ pub enum Trigger {
 struct RawTrigger {
     /// A node becomes leader in a term that had no leader before.
     leader: Option<Elected>,
-    /// This many operations have completed.
+    /// This many operations have completed since the wait began, with any outcome.
     operations: Option<u64>,
     /// Test commands have sent this many requests to nodes, or still wait for their responses. An
     /// attempt to connect counts too.
     requests: Option<u64>,
     /// A matching message between nodes was observed.
     message: Option<MessageEvent>,
-    /// A node lacks this many of the entries that the leader has committed.
+    /// A node lacks this many of the entries that the leader has committed. Only for the reference
+    /// node.
     behind: Option<Behind>,
-    /// A node has all entries that the leader has committed.
+    /// A node has all entries that the leader has committed. Only for the reference node.
     caught_up: Option<CaughtUp>,
-    /// This many writes were sent and acknowledged.
+    /// This many writes were sent and acknowledged. An operation of a custom object counts as a
+    /// write, unless it is named like a built-in read.
     served: Option<Served>,
-    /// This node, or `all`, runs and is ready.
+    /// This node, or `all`, runs and is ready. If the node has crashed and nothing will start it,
+    /// the rest of a sequence is skipped.
     ready: Option<Target>,
-    /// A node is about to execute a file operation, which waits until the faults are injected.
+    /// A node is about to execute a file operation, which waits until the faults are injected. A
+    /// `disk` fault of the rule affects the waiting call. The rule cannot `pause` or `terminate`
+    /// that node.
     file: Option<FileEvent>,
     /// A node prints a matching line.
     log: Option<LogEvent>,
@@ -175,7 +180,8 @@ pub struct FileEvent {
     /// Waits for the n-th matching operation, counted from 1; default 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nth: Option<u64>,
-    /// Stops the process right after the operation, instead of holding the operation.
+    /// Stops the process right after the operation, instead of holding the operation. It needs
+    /// Linux 5.19.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub after: bool,
 }

@@ -22,16 +22,18 @@ pub struct ClockChange {
     #[serde(default, skip_serializing_if = "WhichClocks::is_wall")]
     pub which: WhichClocks,
     /// How far the clocks are set forward, or back if it is negative: `+1d`, `-300s`. Each node
-    /// gets its own random offset from a range such as `-5m..5m`.
+    /// gets its own random offset from a range such as `-5m..5m`. The units are `ms`, `s`, `m`, `h`
+    /// and `d`, and ranges are log-uniform. It can be combined with `rate` and `strobe`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jump: Option<Amount>,
-    /// Clock drift, as a multiple of real time: 1.05 is 5% too fast.
+    /// Clock drift, as a multiple of real time: 1.05 is 5% too fast. It can be from 0.01 to 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
     /// Makes the clocks jump forward and back repeatedly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strobe: Option<Strobe>,
-    /// Removes the clock skew of another fault before that fault ends.
+    /// Removes the clock skew of another fault before that fault ends. It takes no other key but
+    /// `node`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reset: bool,
     /// Lets a monotonic clock run backwards, which no kernel does.
@@ -74,7 +76,7 @@ pub struct Strobe {
     /// How far the clocks are set forward, or back if it is negative. Each node gets its own random
     /// offset from a range such as `4ms..262s`.
     pub by: Amount,
-    /// The time between two changes.
+    /// The time between two changes, at least 1ms.
     #[serde(with = "units::DurationText")]
     pub every: Duration,
 }

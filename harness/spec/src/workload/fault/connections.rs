@@ -27,10 +27,13 @@ pub struct Connections {
     /// How long it takes until the other end learns that a connection was closed.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub slow_close: Duration,
-    /// Resets each connection once it has carried this much data, such as `64kB`.
+    /// Resets each connection once it has carried this much data, such as `64kB`. Both directions
+    /// count, from the start of the fault.
     #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
-    /// One end of the connections; with `half_open` the end that is reset. Default `all`.
+    /// One end of the connections; with `half_open` the end that is reset. Default `all`. With
+    /// `from: clients`, the node never gets the next request. With `from: n1, to: clients`, it
+    /// applies the request, and the response is lost.
     #[serde(skip_serializing_if = "Target::is_all")]
     pub from: Target,
     /// The other end; default `all`.

@@ -16,11 +16,13 @@ const PLACES_MAX: u32 = 100_000;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FileDamage {
-    /// The nodes to kill, and whose files to damage; default `minority`.
+    /// The nodes to kill, and whose files to damage; default `minority`. A quorum system cannot be
+    /// expected to survive the loss of more copies.
     #[serde(default = "FileDamage::default_node", skip_serializing_if = "is_minority")]
     pub node: Target,
     /// The files, by a glob pattern for their path within the data directory: `*` matches any part
-    /// of a name, `**` for any directories.
+    /// of a name, `**` for any directories. Symlinks are not followed. Set exactly one of
+    /// `bitflip`, `truncate`, `zero_page`, `copy_range` and `restore` for them.
     pub files: String,
     /// The probability with which each of these files is damaged; default 100%.
     #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
@@ -31,7 +33,8 @@ pub struct FileDamage {
     /// Flips this many bits in each file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) bitflip: Option<u32>,
-    /// Truncates each file by this much, such as `100B`. Trailing zeros do not count.
+    /// Truncates each file by this much, such as `100B`. Trailing zeros do not count, because logs
+    /// are often preallocated.
     #[serde(default, with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub truncate: Option<u64>,
     /// Fills this many pages of 4096 bytes in each file with zeros.

@@ -14,15 +14,17 @@ use crate::workload::{FilePattern, Target};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Disk {
-    /// The nodes with a bad disk.
+    /// The nodes with a bad disk. The fault has an effect if it affects an operation on each of
+    /// them, or makes one exit.
     pub node: Target,
     /// The files, by a glob pattern for their path within the data directory: `*` matches any part
     /// of a name, `**` for any directories. Default all.
     #[serde(default = "Disk::all_files", skip_serializing_if = "Disk::is_all_files")]
     pub files: String,
-    /// The operation.
+    /// The operation. Set exactly one of `delay`, `stall`, `error` and `short` for it.
     pub on: FileOperation,
-    /// The error with which it fails. With `ENOSPC` on `write` the disk is full.
+    /// The error with which it fails. With `ENOSPC` on `write`, and without `files` and `share`,
+    /// the disk is full: `statvfs` shows no free space, and only what needs space fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<DiskError>,
     /// Whether a failed fsync also loses what it should have made durable, as Linux does.
@@ -34,7 +36,8 @@ pub struct Disk {
     /// Whether the operation blocks until the fault ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stall: bool,
-    /// Whether only the first half is written and reported as written (a short write).
+    /// Whether only the first half is written and reported as written (a short write). It needs
+    /// `on: write`, and the call `pidfd_getfd`. In Docker, that takes `--cap-add SYS_PTRACE`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub short: bool,
     /// The fraction of matching operations that are affected; default 100%.
@@ -48,9 +51,11 @@ pub struct Disk {
 )]
 #[serde(rename_all = "lowercase")]
 pub enum FileOperation {
-    /// Makes the content of files durable: fsync, fdatasync, msync, sync, syncfs.
+    /// Syncs files: `fsync`, `fdatasync`, `msync` with `MS_SYNC`, `sync_file_range`, `syncfs`, and
+    /// `sync`, which cannot fail.
     Fsync,
-    /// Writes to a file, or allocates space for it.
+    /// Writes to a file, or allocates space for it. Writes with `O_SYNC` or `O_DSYNC` count here
+    /// too.
     Write,
     /// Opens or creates a file.
     Open,

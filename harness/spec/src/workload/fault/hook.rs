@@ -10,9 +10,11 @@ use crate::workload::Target;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
-    /// The name of the hook, or `*` for each hook of the file.
+    /// The name of the hook, or `*` for each hook of the file. With `*`, each hook must succeed on
+    /// one of the nodes.
     pub name: String,
-    /// The nodes to run it on; default `any`.
+    /// The nodes to run it on; default `any`. If it fails on one after it has succeeded on another,
+    /// its outcome is unknown.
     #[serde(default = "any_node")]
     pub node: Target,
 }

@@ -13,7 +13,8 @@ pub struct Kill {
     /// The nodes to kill.
     pub node: Target,
     /// The one process to kill on each node: a sidecar, or else the oldest process with this name
-    /// in `ps -e`. Default: all processes.
+    /// in `ps -e`. Default: all processes. If no fault finds a process of this name, the run is
+    /// unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<String>,
     /// The address with which the nodes return: `same` (default) or `new`.

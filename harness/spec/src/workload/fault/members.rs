@@ -33,17 +33,21 @@ pub enum Members {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Members")]
 struct RawMembers {
-    /// Makes a spare node a voter permanently.
+    /// Makes a spare node or a learner a voter permanently. A spare of a system file starts when it
+    /// is added. In every change, `for` counts from its end.
     add: Option<Target>,
-    /// Demotes a voter to a learner, and promotes it again when the fault ends.
+    /// Demotes a voter to a learner, and promotes it again when the fault ends. A system that
+    /// cannot demote a node removes it instead, and later adds it with an empty disk.
     demote: Option<Target>,
     /// Promotes a non-voter, which becomes a learner again when the fault ends.
     promote: Option<Target>,
-    /// Replaces this voter by the node in `by` while the fault lasts.
+    /// Replaces this voter by the node in `by` while the fault lasts. The reference node swaps the
+    /// two in one joint change.
     replace: Option<Target>,
     /// The voter in place of the one in `replace`.
     by: Option<Target>,
     /// Removes a member permanently. It keeps running, and keeps its clients while the fault lasts.
+    /// The reference node never adds it again.
     remove: Option<Target>,
 }
 

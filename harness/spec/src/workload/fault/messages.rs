@@ -14,7 +14,11 @@ use crate::workload::{Target, units};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Messages {
-    /// The message type or a list of types; all types if left out.
+    /// The message type or a list of types; all types if left out. Elections have `pre_vote`,
+    /// `pre_vote_reply`, `request_vote`, `request_vote_reply` and `timeout_now`. Replication has
+    /// `append_entries` (with entries), `heartbeat` (without) and `append_reply`. Reads have
+    /// `read_index` and `read_index_reply`, and snapshots `install_snapshot` and `snapshot_reply`.
+    /// The followers of etcd also send `propose` and `transfer_leader`.
     #[serde(
         rename = "type",
         deserialize_with = "message_kind::one_or_more",
@@ -34,10 +38,10 @@ pub struct Messages {
     /// The fraction of messages that are lost.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub drop: f64,
-    /// Whether to hold the messages back until the fault ends.
+    /// Whether to hold the messages back until the fault ends. They are then delivered in order.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub hold: bool,
-    /// The minimum delay of each message.
+    /// The minimum delay of each message. Delayed messages still arrive after the fault has ended.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub delay: Duration,
     /// The maximum additional delay of each message.

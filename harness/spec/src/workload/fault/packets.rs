@@ -22,7 +22,8 @@ pub struct Packets {
     /// Loses packets in bursts instead of independently.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loss_bursts: Option<LossBursts>,
-    /// The delay of each packet.
+    /// The delay of each packet, at most a minute. Delayed packets still arrive after the fault has
+    /// ended.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub delay: Duration,
     /// The variation of the delay, as defined by `distribution`. Jitter reorders packets.
@@ -41,42 +42,49 @@ pub struct Packets {
     /// The fraction of packets that are duplicated.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub duplicate: f64,
-    /// The fraction of packets in which one bit is flipped.
+    /// The fraction of packets in which one bit is flipped. Receivers discard them, because the
+    /// checksum is wrong.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub corrupt: f64,
     /// Whether checksums are recomputed for the corrupted data, so that it reaches the application.
+    /// It needs a system file and the switch.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undetected: bool,
     /// The fraction of packets that repeat the random outcome of the previous packet. This creates
-    /// streaks without changing the overall rates.
+    /// streaks without changing the overall rates. It does not apply to `loss_bursts`.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub correlation: f64,
     /// The bandwidth of each link, such as `200kB/s`.
     #[serde(with = "units::SomeByteRateText", skip_serializing_if = "Option::is_none")]
     pub rate: Option<u64>,
     /// The size of the queue in front of a link with a `rate`, such as `32kB`; default 64kB.
+    /// Packets that overflow it are dropped.
     #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub queue: Option<u64>,
-    /// The largest UDP payload that passes, such as `1300B`. Larger packets are lost.
+    /// The largest packet that passes, such as `1300B`. Larger ones are lost without a notice to
+    /// the sender. The switch measures the IP packet, and the relay the UDP payload.
     #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub mtu: Option<u64>,
-    /// Changes the ECN marks of packets.
+    /// Changes the ECN marks of packets. It needs the relay.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ecn: Option<EcnMark>,
     /// Whether connections get a new source port when the fault begins, as after a NAT rebinding.
+    /// The new port is permanent. It needs the relay.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rebind: bool,
-    /// Whether the fault moves with the leader while it lasts.
+    /// Whether the fault moves with the leader while it lasts. `from` or `to` must depend on the
+    /// leader. It cannot be combined with `rebind`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub follow: bool,
     /// Affects only TCP and UDP packets with this source or destination port; default: all packets.
+    /// It needs the switch.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub port: Option<u16>,
-    /// The sending end of the affected links; default `all`.
+    /// The sending end of the affected links: a target, or `clients`. Default `all`.
     #[serde(skip_serializing_if = "Target::is_all")]
     pub from: Target,
-    /// The receiving end of the affected links; default `all`.
+    /// The receiving end of the affected links: a target, or `clients`. Default `all`.
     #[serde(skip_serializing_if = "Target::is_all")]
     pub to: Target,
 }

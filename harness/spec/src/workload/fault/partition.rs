@@ -46,21 +46,30 @@ pub enum Cut {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Partition")]
 pub(super) struct RawPartition {
-    /// Isolates one node from all others.
+    /// Isolates one node from all others. Set exactly one of `isolate`, `shape` and `grudge`.
     isolate: Option<Target>,
-    /// Partitions all nodes by a pattern.
+    /// Partitions all nodes by a pattern. With roles, it divides only the voters, and other nodes
+    /// reach every group.
     shape: Option<Shape>,
-    /// Partitions each node from the nodes listed for it, as in Jepsen's grudges.
+    /// Partitions each node from the nodes listed for it, as in Jepsen's grudges. For example, with
+    /// `{ n1: [n2, n3] }`, n1 drops traffic from n2 and n3. Both sides can be targets, such as
+    /// `leader` and `followers`.
     grudge: Option<BTreeMap<Target, Target>>,
-    /// The direction in which links are cut. Default `in` for a grudge, else `both`.
+    /// The direction in which links are cut. Default `in` for a grudge, else `both`. It applies to
+    /// packets, whichever end opened the connection. In a ring, `out` blocks those to the half
+    /// ahead of each node.
     direction: Option<Direction>,
     /// What happens to packets on a cut link; default `drop`.
     mode: Option<Mode>,
-    /// Whether to cut the links between the affected nodes and clients too.
+    /// Whether to cut the links between the affected nodes and clients too. Default false. A node
+    /// that serves without a vote, such as a proxy, counts as a client, unless the isolated voter
+    /// has no other peers.
     clients: Option<bool>,
-    /// Repeatedly cuts and restores the links while the fault lasts.
+    /// Repeatedly cuts and restores the links while the fault lasts. They start down. It cannot be
+    /// combined with `mode: reject`.
     flapping: Option<Flapping>,
-    /// Whether the partition moves with the leader while the fault lasts.
+    /// Whether the partition moves with the leader while the fault lasts. It cannot be combined
+    /// with `mode: reject`.
     follow: Option<bool>,
 }
 
@@ -252,8 +261,7 @@ pub enum Mode {
     /// Drops the packets.
     #[default]
     Drop,
-    /// Drops the packets, and the kernel reports to the sender that the port is closed (ICMP port
-    /// unreachable).
+    /// Drops the packets, and reports a closed port to the sender, by ICMP or a TCP reset.
     Reject,
     /// Holds the packets back, and delivers them in order when the partition ends.
     Hold,

@@ -14,7 +14,8 @@ pub struct Pause {
     /// The nodes to pause.
     pub node: Target,
     /// The one process to pause on each node: a sidecar, or else the oldest process with this name
-    /// in `ps -e`. Default: all processes.
+    /// in `ps -e`. Default: all processes. If no fault finds a process of this name, the run is
+    /// unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<String>,
 }

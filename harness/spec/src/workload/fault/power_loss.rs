@@ -11,10 +11,12 @@ use crate::workload::Target;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PowerLoss {
-    /// The nodes that lose power, all at the same moment.
+    /// The nodes that lose power, all at the same moment. The fault has no effect on a node that
+    /// never wrote a file.
     pub node: Target,
     /// Torn writes: part of one unsynced write per file survives. By default nothing unsynced
-    /// survives.
+    /// survives. The fault waits briefly for each node to begin a sync. If nothing could be torn, a
+    /// pass comes with a note.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub torn: Option<Torn>,
     /// The address with which the nodes return: `same` (default) or `new`.
@@ -34,11 +36,12 @@ pub struct Torn {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TornWrite {
-    /// The last unsynced write of each file.
+    /// The last unsynced write of each file. Any subset of its sectors of 512 bytes survives.
     Last,
-    /// Any unsynced write.
+    /// Any unsynced write. Any subset of its sectors of 512 bytes survives.
     Random,
-    /// Any unsynced write, but only between pages of 4096 bytes.
+    /// Any unsynced write, but only between pages of 4096 bytes. Files grow without a gap, so this
+    /// is the mildest.
     Pages,
 }
 

@@ -25,20 +25,22 @@ pub struct Responses {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Target>,
     /// The name of a request as reports print it, such as `COMMIT`, or else a regular expression
-    /// for a part of the request. Any request if left out.
+    /// for a part of its first 64 MiB. Any request if left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// What the client gets; default `close`.
+    /// What the client gets: `close` (default), `reset`, or an HTTP status from 400 to 599 and then
+    /// a close.
     #[serde(default)]
     pub instead: Instead,
-    /// How long the client waits for that.
+    /// How long the client waits for that, even beyond the end of the fault. By default it does not
+    /// wait.
     #[serde(default, with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub delay: Duration,
     /// The fraction of matching requests that are hit; default 100%.
     #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
     pub share: f64,
     /// Hits only the n-th matching request, or a range such as `1..2`, counted from 1 since the
-    /// fault began.
+    /// fault began. All links count together. It cannot be combined with `share`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nth: Option<Positions>,
 }

@@ -18,7 +18,7 @@ pub struct Restart {
     /// How to end the processes: `kill` (default) or `terminate`.
     #[serde(default, skip_serializing_if = "EndedBy::is_kill")]
     pub how: EndedBy,
-    /// The time between two restarts. If left out, the processes restart only once.
+    /// The time between two restarts, at least 100ms. If left out, the processes restart only once.
     #[serde(default, with = "units::SomeDurationText", skip_serializing_if = "Option::is_none")]
     pub every: Option<Duration>,
     /// The address with which the nodes return: `same` (default) or `new`.

@@ -20,7 +20,7 @@ pub struct Starve {
     #[serde(with = "units::ShareText")]
     pub cpu: f64,
     /// The length of one stop-and-resume cycle; default 100ms. Short cycles make the processes
-    /// uniformly slow. Long cycles make them unresponsive at intervals.
+    /// uniformly slow. Long cycles make them unresponsive at intervals. The minimum is 100ms.
     #[serde(
         default = "Starve::default_cycle",
         with = "units::DurationText",

@@ -10,7 +10,9 @@ use crate::workload::Target;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Transfer {
-    /// The new leader.
+    /// The new leader. If it already leads, the leadership moves away and back. If the system
+    /// refuses a node, the others that the target may mean are offered, for up to 10s. `for` counts
+    /// from the end of the transfer.
     pub to: Target,
 }
 

@@ -10,7 +10,7 @@ use crate::workload::Target;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Upgrade {
-    /// The nodes to upgrade.
+    /// The nodes to upgrade. `any` prefers a node that does not run that version yet.
     pub node: Target,
     /// The binary to restart with: `next` or `original`.
     pub to: Version,
@@ -23,7 +23,7 @@ pub struct Upgrade {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Version {
-    /// The binary given by `--next-bin`.
+    /// The version in `system.next`, or for the reference node the binary given by `--next-bin`.
     Next,
     /// The binary that the node ran first, for a downgrade.
     Original,

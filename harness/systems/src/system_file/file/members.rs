@@ -11,11 +11,16 @@ use crate::MemberChange;
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MemberRules {
-    /// The request that lists the members. A change counts only if this list shows it.
+    /// The request that lists the members. A change counts only if this list shows it. Most voters
+    /// must list it. `members-agree` compares the lists in the end. Requests are repeated until no
+    /// other fault has begun or ended for 30s.
     pub(crate) list: Option<Asked<ListRules>>,
-    /// How the system names the member.
+    /// How the system names the member. The other requests see the value as `id`. During an
+    /// addition, `member.joins` is true.
     pub(crate) id: Option<Asked<IdRules>>,
-    /// The request that adds the member. Without one, a node joins by itself when it starts.
+    /// The request that adds the member. Without one, a node joins by itself when it starts. It
+    /// starts with the version that all members have, and `nodes` and `peers` have the present
+    /// members.
     add: Option<Asked<HookRules>>,
     /// Whether a new node must run before `add` is sent. By default it starts afterwards.
     #[serde(default)]
@@ -24,7 +29,8 @@ pub struct MemberRules {
     promote: Option<Asked<HookRules>>,
     /// The request that makes a voter a learner.
     demote: Option<Asked<HookRules>>,
-    /// The request that removes the member.
+    /// The request that removes the member. `member.runs` says whether that node is up, for a
+    /// server that has to leave by itself.
     remove: Asked<HookRules>,
 }
 

@@ -19,19 +19,24 @@ pub(crate) const HEALTH_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RecoverRules {
-    /// The role whose nodes are recovered; default all voters.
+    /// The role whose nodes are recovered; default all voters. It must hold every copy of the data.
     pub(crate) on: Option<String>,
     /// Whether a node belongs to a working cluster. The operator acts only if none does.
     pub(crate) healthy: Asked<HookRules>,
-    /// How long the cluster may take to recover by itself; default 30s.
+    /// How long the cluster may take to recover by itself; default 30s. The operator acts after the
+    /// final heal and between faults, and without `bootstrap` also during a `packets` fault. A
+    /// fault that becomes due waits. If clients wait longer than `progress` allows, that check is
+    /// unknown.
     #[serde(default = "default_limit", with = "units::DurationText")]
     pub(crate) after: Duration,
     /// Matches one of the last lines of a node that exits on purpose because it lacks its peers.
+    /// The last 50 lines count. Such an exit or SIGABRT is no violation, and the node is restarted.
     pub(crate) exits: Option<Pattern>,
     /// How advanced a node is.
     pub(crate) position: Asked<PositionRules>,
     /// The request for the most advanced node. Without it, all nodes are stopped before `position`,
-    /// and that node is started with `node.bootstraps`.
+    /// and that node is started with `node.bootstraps`. With it, no node is stopped. Those that are
+    /// down are started, and the request is sent if the cluster is still unhealthy.
     pub(crate) bootstrap: Option<Asked<HookRules>>,
     /// How long `position` is retried on each node, and the timeout of `bootstrap`; default 30s.
     #[serde(default = "default_limit", with = "units::DurationText")]

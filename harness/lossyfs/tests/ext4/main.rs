@@ -60,7 +60,7 @@ const CASES: &[(&str, &str)] = &[
     ),
 ];
 
-/// The differences that `docs/linux-differences.md` lists: operations, and `a` on ext4 and in the
+/// The differences that `harness/lossyfs/README.md` lists: operations, and `a` on ext4 and in the
 /// model.
 const DIFFERENCES: &[(&str, &str, &str)] = &[
     ("append a 50; syncdir .", "a: 255x10000 0x50,", "a: 255x10000,"),

@@ -3,6 +3,10 @@
 //! Healthy means that the voters run, reach each other over links that no fault touches, and are
 //! reached by clients (`conditions.rs`). Such a majority elects a leader within a few election
 //! timeouts and serves. A longer gap is a violation if clients tried the right nodes (`stalls.rs`).
+//!
+//! The same majority must be healthy throughout, so a membership change restarts the timer. A node
+//! that is still starting is not healthy, until `ready.within` is over. A success at a node that is
+//! cut off from the majority does not end a gap.
 
 pub(crate) mod stalls;
 

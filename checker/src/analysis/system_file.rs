@@ -2,6 +2,19 @@
 //!
 //! The file says what each response means, so a wrong file can cause a violation or hide one. If
 //! the history shows a sign of that, `evidence` is unknown and quotes the response.
+//!
+//! * An operation was tried before the first fault, and never succeeded. No outage is then
+//!   reported, and no violation that rests on its `fail` or `mismatch`. If other operations had
+//!   worked and then stopped, that is an outage instead.
+//! * The file cannot turn a response into a value, before the first fault or in all responses with
+//!   data. No outage is then reported.
+//! * A response that no rule covers would change a result, if it meant a missing key or a mismatch.
+//!   The run then fails only if it would also fail with that meaning. Redirects are ignored, as are
+//!   responses that writes get too, and those that read like a timeout or a missing leader.
+//!
+//! A rule such as `fail: status != 200` also covers the 404 of a missing key. So the last sign also
+//! applies to a status under `fail`, if no read has found a key missing, and reads before the first
+//! fault got that status only for keys that were not yet written.
 
 #[cfg(test)]
 mod tests;

@@ -55,7 +55,8 @@ pub enum WarningKind {
     /// After an incident, the system did not serve as it did before within `recovers_within`: it
     /// had more errors, less than half the rate, or ten times the latency.
     Degraded,
-    /// A healthy replica applied no entry for `recovers_within`, although another was ahead.
+    /// A healthy replica applied no entry for `recovers_within`, although another was ahead. This
+    /// needs a `digest` with an `index`.
     StuckReplica,
     /// No write was acknowledged before the last fault began, so there was no data to lose.
     NoWriteBeforeFaults,
@@ -66,8 +67,11 @@ pub enum WarningKind {
     /// stores 0 as a value.
     ZeroAsMissing,
     /// A fault tested less than it could: for example, no client sent anything while it lasted.
+    /// It is only a note if a torn power loss found nothing to tear, or if an isolated node had
+    /// served nobody.
     WeakFault,
     /// `info_exits` or `info_output` excused a failure of a test command that no fault explains.
+    /// It is only a note if a replica refused a command, which may write.
     FailureOutsideIncident,
     /// A note: test commands printed nothing, had no assertions, and used no protocol that
     /// Faultline reads. So only their exit code shows that they work.

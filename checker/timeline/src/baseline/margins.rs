@@ -1,5 +1,19 @@
-//! When operations are worse than those of the baseline. `docs/verdicts.md` has the measurements
-//! behind these margins.
+//! When operations are worse than those of the baseline.
+//!
+//! The margins are wide because correct systems vary much. They come from 190 incidents in 99
+//! passing runs of the built-in systems, with a debug build on two cores. About half of the runs
+//! shared the host with other work. The table compares the last two seconds of each calm time with
+//! the two seconds before its incident:
+//!
+//! | measure | lowest | 5th percentile | median | 95th percentile | highest |
+//! |---|---|---|---|---|---|
+//! | rate, as a ratio | 0.22 | 0.44 | 1.00 | 1.88 | 4.24 |
+//! | latency, as a ratio | 0.24 | 0.35 | 0.98 | 3.14 | 12.4 |
+//! | share of errors, in points | -18 | -1 | 0 | 0 | +10 |
+//!
+//! Nodes change their roles, so each is compared with the one that did worst before. Aborted
+//! transactions are errors only if none had aborted before, and the refusals of followers only if
+//! followers served before. A lower rate does not count if the clients just sent less.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

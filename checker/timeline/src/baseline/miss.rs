@@ -1,4 +1,9 @@
 //! Decides whether a system was back in time.
+//!
+//! One good second is no recovery. The system must serve as before for as long as it has served
+//! badly, and twice as long after a relapse. One bad moment is no failure either. A warning needs a
+//! third of the last ten seconds below the baseline, or of `recovers_within` if that is longer. A
+//! violation needs two thirds.
 
 use std::ops::Range;
 

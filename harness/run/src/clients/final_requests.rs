@@ -3,6 +3,10 @@
 //! For example, one key of fifty rejects every write after a restart. The random clients may never
 //! write it again. So after the final reads, new clients send each kind of operation that has
 //! worked on each key, and to each node what it should serve. They repeat each until the limit.
+//!
+//! That limit begins anew whenever another request is served, because a slow system may just be
+//! busy. Operations of a custom object that have a `when` or use `seen` are left out. Queues,
+//! locks, streams and test commands have their own final phase instead.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -9,6 +9,10 @@
 //! 2. A `comparison` of rates decides which changes keep the violation, and `merge` combines them.
 //! 3. `measuring` repeats the smallest case. If the violation has become rare, the shrinker goes
 //!    back to a larger one.
+//!
+//! For a violation during a storm, the last few faults before it are tried first, each at its time.
+//! If the bug needs more luck than these have, the result is a shorter storm with fewer rules. If
+//! the simulation shows the violation too, shrinking works there, and real processes confirm it.
 
 mod case;
 mod change;

@@ -1,4 +1,8 @@
 //! Defines the lines of `schedule.jsonl`, which record the faults of a run, and replays them.
+//!
+//! A replay injects each fault when the run has made as much progress as the original had, or on
+//! the same trigger event. If that moment does not come, it injects the fault by the clock. A
+//! workload with `after`, named targets, or `file` or `log` events follows its rules again instead.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

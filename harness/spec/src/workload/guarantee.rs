@@ -38,16 +38,19 @@ pub struct Guarantee {
     /// What the system promises, in a sentence.
     #[serde(default)]
     pub promise: String,
-    /// The fewest voting nodes with which a system can keep the promise.
+    /// The fewest voting nodes with which a system can keep the promise; by default any number.
     #[serde(default)]
     pub min_nodes: usize,
     /// How long its storm lasts; by default as its rules say.
     #[serde(default, with = "units::SomeDurationText")]
     pub duration: Option<Duration>,
     /// The failover time that its storm is written for. A slower system gets slower faults.
+    /// Without the key, the times of the storm are fixed.
     #[serde(default, with = "units::SomeDurationText")]
     pub failover: Option<Duration>,
-    /// The rules that test it, each with `after: recovery`.
+    /// The rules that test it, each with `after: recovery`. A step with `on` waits 5s longer than
+    /// `expect.progress`, or for a node as long as `expect.recovers_within`. Without those, it
+    /// waits 45s.
     #[serde(default)]
     #[schemars(with = "Vec<RawRule>")]
     pub faults: Vec<FaultRule>,

@@ -38,7 +38,8 @@ pub struct Workload {
     /// The system under test. A name alone stands for `kind`, or for `file` if it ends in `.yaml`
     /// or `.yml`.
     pub system: SystemSection,
-    /// The clients and how they send operations. A gate needs none.
+    /// The clients and how they send operations. A gate needs none, and then has 12 clients at 200
+    /// operations a second.
     pub clients: Clients,
     /// The objects and the operations on them. A name alone stands for `kind`, or for `object` if
     /// it ends in `.yaml` or `.yml`.
@@ -368,7 +369,8 @@ pub struct Expectations {
     #[serde(default, with = "units::SomeDurationText")]
     pub redelivers_within: Option<Duration>,
     /// The maximum time without a successful operation. A duration applies to any operation, and a
-    /// mapping such as `{ read: 2s, write: 5s }` to each named one.
+    /// mapping such as `{ read: 2s, write: 5s }` to each named one. It holds whatever the faults,
+    /// and only *ok* counts as a success.
     #[serde(default)]
     pub gap_max: GapMax,
     /// The minimum fraction of operations that succeed, such as `99%`.
@@ -379,7 +381,10 @@ pub struct Expectations {
     #[serde(default)]
     pub messages_per_operation: Option<f64>,
     /// How long a healthy majority may accept no write, such as `10s`. In the long form, any
-    /// operation counts unless it has `of: writes`.
+    /// operation counts unless it has `of: writes`. With `premise: one_voter`, the limit applies as
+    /// soon as one voter has healthy links to a majority, which Raft does not guarantee. `off` also
+    /// disables the warning `write-outage`. Without the key, an outage of over 10s makes the run
+    /// unknown. Only the reference node has a default: 20 election timeouts, and at least 5s.
     #[serde(default)]
     pub progress: Progress,
     /// The maximum staleness of reads of a `register`. Without it, reads must be linearizable. With

@@ -40,7 +40,7 @@ import yaml
 
 ROOT = Path(__file__).resolve().parents[3]
 REPEAT_UNKNOWN = ROOT / "harness/tests/support/repeat-unknown"
-TESTED_ELSEWHERE = ["ci.md", "commands.md"]
+TESTED_ELSEWHERE = ["commands.md"]
 LEAVES_DIRECTORY = r"\b(sudo|docker|kubectl|ssh|cargo|install) |https://"
 EXIT_CODES = {"PASS": 0, "FAIL": 1, "UNKNOWN": 3}
 WORKLOAD = """\

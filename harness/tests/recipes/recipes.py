@@ -1,4 +1,4 @@
-"""Executes the examples of docs/ci.md, with the GitHub action and the GitLab template.
+"""Executes the CI recipes of the manual, with the GitHub action and the GitLab template.
 
     python3 harness/tests/recipes/recipes.py FAULTLINE [ARGUMENTS OF UNITTEST]
 
@@ -20,8 +20,9 @@ from typing import Any
 
 from runners import ACTION, ROOT, GitHub, GitLab, Job, parse
 
-BLOCKS = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/ci.md").read_text(), re.DOTALL)
-COMMAND, GITHUB, GITLAB, NIGHTLY, PARALLEL = BLOCKS  # a new block needs a test
+PAGES = (ROOT / "docs/ci.md").read_text() + (ROOT / "docs/search.md").read_text()
+BLOCKS = re.findall(r"```(?:sh|yaml foreign)\n(.*?)```", PAGES, re.DOTALL)
+COMMAND, GITHUB, GITLAB, NIGHTLY, PARALLEL, SEARCH = BLOCKS  # a new block needs a test
 FAULTLINE = f'#!/bin/sh\nexec "{Path(sys.argv[1]).resolve()}" "$@"\n'
 FIXED = r"\d (gone|not seen)"  # which one depends on how many runs had each failure
 SITES = tempfile.mkdtemp()
@@ -229,6 +230,14 @@ class Examples(Site):
         self.workload("../gate.yaml", duration="1h")
         job = self.expect(3, self.nightly(1, parts="1", cancel=True))
         self.assertIn("UNKNOWN", (job.home / "summary").read_text())
+
+    def test_each_search_on_github_is_compared_with_the_earlier_ones(self) -> None:
+        """No scenario ends within a second, so the verdict is unknown on every machine."""
+        workflow = parse(replace(SEARCH, "system.yaml --time 4h", "raft --time 1s"))
+        for number in 1, 2:
+            job = self.expect(3, GitHub(self.site, number=number).run(workflow["jobs"]["search"]))
+            self.assertTrue((self.site / f"artifacts/nights/{number}/report.html").is_file())
+        self.assertIn("1 earlier result", (job.home / "summary").read_text())
 
     def test_each_night_on_gitlab_is_compared_with_the_earlier_ones(self) -> None:
         pipeline = self.pipeline(replace(PARALLEL, "}99", "}03"))

@@ -46,19 +46,18 @@ fn files_that_the_documents_name_exist() {
 
 #[test]
 fn manual_has_every_check() {
-    let pages = ["run-checks", "history-checks", "checks", "raft-invariants"];
-    let manual = pages.map(|page| read(&format!("docs/{page}.md"))).concat();
+    let manual = read("docs/names.md");
     for name in checker::analysis::check_names() {
         let is_there = manual.contains(&format!("`{name}`"));
-        assert!(is_there, "{name} needs a section in docs/run-checks.md or docs/history-checks.md");
+        assert!(is_there, "{name} is missing in docs/names.md");
     }
 }
 
 #[test]
 fn manual_has_every_warning() {
-    let manual = read("docs/verdicts.md");
+    let manual = read("docs/names.md");
     for name in WarningKind::current().map(WarningKind::name) {
-        assert!(manual.contains(&format!("`{name}`")), "{name} needs a row in docs/verdicts.md");
+        assert!(manual.contains(&format!("`{name}`")), "{name} is missing in docs/names.md");
     }
 }
 

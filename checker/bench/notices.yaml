@@ -1,5 +1,15 @@
 # Clients that see little, and clients that see much, on the same faults: does the check `notices`
-# predict which of them find a planted bug? See docs/detection.md.
+# predict which of them find a planted bug? docs/detection.md has the result of these commands:
+#
+#   faultline campaign checker/bench/notices.yaml --simulate --out correct \
+#     --set expect.notices.lost_write=0%
+#   bugs="ack-before-commit minority-quorum local-leader-read no-noop stale-log-wins
+#     follower-read-on-timeout definite-failure-lie retry-applied-twice"
+#   for bug in $bugs; do
+#     faultline campaign checker/bench/notices.yaml --simulate --seeds 1..20 --plant $bug --out $bug
+#   done
+#   cargo run --release --manifest-path checker/bench/Cargo.toml -- \
+#     notices correct $bugs --output docs/notices.svg
 workloads: [../../workloads/swarm.yaml]
 seeds: 1..40
 set:

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Compares how much work a node does under two builds while it logs 10,000 lines a second
-# (docs/benchmarks.md).
+# Compares how much work a node does under two builds while it logs 10,000 lines a second.
 #
 #   harness/bench/logs.sh BEFORE AFTER [ROUNDS]
 #

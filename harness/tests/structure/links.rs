@@ -16,11 +16,12 @@ fn links_of_documents_lead_somewhere() {
 fn site_has_every_page_and_needs_nothing_else() {
     let directory = workspace().join("docs");
     let summary = std::fs::read_to_string(directory.join("SUMMARY.md")).unwrap();
-    for page in files(&directory, &["md"]) {
+    // A README in a subdirectory describes the files beside it, and is no page of the site.
+    for page in files(&directory, &["md"]).iter().filter(|page| !page.ends_with("README.md")) {
         let name = page.file_name().unwrap().to_str().unwrap();
         let listed = name == "SUMMARY.md" || summary.contains(&format!("({name})"));
         assert!(listed, "docs/SUMMARY.md lacks {name}");
-        let outside = prose(&std::fs::read_to_string(&page).unwrap()).contains("](../");
+        let outside = prose(&std::fs::read_to_string(page).unwrap()).contains("](../");
         assert!(!outside, "docs/{name} links to a file outside of docs/, which the site lacks");
     }
 }

@@ -50,7 +50,8 @@ pub struct ListedBug {
     /// The workload written to detect this bug.
     #[serde(default)]
     pub recipe: Option<PathBuf>,
-    /// Additional checks that detect it.
+    /// Additional checks that detect it. For `progress`, also `set` a limit, which only the
+    /// reference node has by default.
     #[serde(default)]
     pub expect: BTreeSet<String>,
 }

@@ -50,8 +50,8 @@
 //!
 //! # Stability
 //!
-//! The manual (`docs/library.md`) names the items that later releases keep. The hidden modules are
-//! public only for the `faultline` binary, and may change in any release.
+//! `checker/README.md` names the items that later releases keep. The hidden modules are public
+//! only for the `faultline` binary, and may change in any release.
 #![warn(missing_docs)]
 
 #[doc(hidden)]

@@ -9,7 +9,7 @@ use crate::bug::Bug;
 use crate::id::NodeId;
 use crate::reads::Reads;
 
-/// The options with which a node starts (`docs/node.md`, node contract).
+/// The options with which a node starts (`node/README.md`, node contract).
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The node's name.

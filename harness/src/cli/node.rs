@@ -1,4 +1,4 @@
-//! `faultline node`: runs a node by the node contract of `docs/node.md`, or inspects a stopped
+//! `faultline node`: runs a node by the node contract of `node/README.md`, or inspects a stopped
 //! one.
 
 mod inspect;

@@ -21,7 +21,7 @@ fn list_names_every_planted_bug() {
 
 #[test]
 fn the_documentation_names_every_planted_bug_and_no_other() {
-    let page = std::fs::read_to_string(repository("docs/node.md")).unwrap();
+    let page = std::fs::read_to_string(repository("node/README.md")).unwrap();
     let table = page.split("\n\n").find(|block| block.starts_with("| detected by")).unwrap();
     let names = table.split('`').skip(1).step_by(2);
     assert_eq!(names.map(str::to_string).collect::<BTreeSet<_>>(), known());

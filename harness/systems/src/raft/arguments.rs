@@ -92,7 +92,7 @@ pub fn limits(limits: NodeLimits) -> LowerLimits {
 }
 
 impl Raft {
-    /// Returns the arguments of the node contract (`docs/node.md`). A node that has served
+    /// Returns the arguments of the node contract (`node/README.md`). A node that has served
     /// before listens where it did.
     pub(super) fn arguments(
         &self,

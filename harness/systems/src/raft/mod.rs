@@ -1,4 +1,4 @@
-//! Runs the reference node, or any binary that follows its contract (`docs/node.md`). Nothing
+//! Runs the reference node, or any binary that follows its contract (`node/README.md`). Nothing
 //! outside this directory knows the crate `node`, apart from the simulation, the benchmark and the
 //! subcommands that are about nodes.
 
@@ -156,7 +156,7 @@ impl System for Raft {
     fn ready_hint(&self) -> String {
         "A node binary is started as `PROGRAM node FLAGS`. It prints the line \
          {\"ready\":{\"id\":\"n1\",\"addr\":\"127.0.0.1:PORT\"}} as soon as it serves, and runs \
-         until SIGTERM (docs/node.md, \"Node contract\")."
+         until SIGTERM (node/README.md, \"Node contract\")."
             .into()
     }
 

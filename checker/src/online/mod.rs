@@ -15,7 +15,16 @@
 //! Only the offline checker names violations (`confirm`). A name depends on forgotten operations,
 //! and even on later ones: a value that nobody wrote may turn out to be read from the future.
 //!
-//! [`Followed`] reports what neither way could check.
+//! So a violation is reported within five times the duration of one check of the history so far.
+//!
+//! [`Followed`] reports what neither way could check. These are checked only at the end:
+//!
+//! * latency quantiles, and periods without a success;
+//! * elements that are lost from a queue, or from a set without linearizable reads;
+//! * the messages of other systems;
+//! * a register whose values begin to repeat only late in a long history;
+//! * a history with an operation that its model does not have;
+//! * custom objects that are only sequential, because a later operation may explain a response.
 //!
 //! The traces of a run's nodes are checked in the second way (`traces.rs`).
 

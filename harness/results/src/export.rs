@@ -18,6 +18,10 @@ use serde_json::Value;
 /// The columns, in the order in which rows are written. `argument` is the value of the invocation
 /// where the completion has another, as in transactions that read. Missing values are NULL: the key
 /// of a history without keys, a value that is `null`, the completion of an open operation.
+///
+/// `operation` counts invocations from 0, and the two indexes are the positions of its events.
+/// `value` and `argument` are JSON. `outcome` is `ok`, `fail`, `info`, or `open` if the operation
+/// never completed.
 const SCHEMA: &str = "message history {
     required int64 operation;
     required int64 process;

@@ -1,5 +1,5 @@
 //! The anomalies of transactions and the models that each rules out. Names and boundaries are
-//! Elle's (`docs/consistency.md`).
+//! Elle's (`README.md` beside this file).
 
 use std::fmt;
 
@@ -246,7 +246,7 @@ impl fmt::Display for Anomaly {
 mod tests {
     use super::*;
 
-    /// The table of `docs/consistency.md`.
+    /// The table of `README.md` beside this file.
     #[test]
     fn every_anomaly_has_elles_name_and_rules_out_what_elle_says() {
         let others = [

@@ -318,7 +318,7 @@ mod tests {
 
     #[test]
     fn implications_match_the_document() {
-        let document = include_str!("../../../../docs/consistency.md");
+        let document = include_str!("README.md");
         let (_, models) = document.split_once("An arrow means *implies*.\n\n```\n").unwrap();
         let (models, _) = models.split_once("```").unwrap();
         let named = |names: &str| -> Vec<Consistency> {

@@ -1,6 +1,6 @@
 //! Checks transactions by their dependency graph (Adya 1999; Kingsbury and Alvaro, *Elle*, 2020).
 //! The values that were read show the dependencies, and no serial order explains a cycle of them.
-//! The kinds of cycles rule out consistency models (`docs/consistency.md`).
+//! The kinds of cycles rule out consistency models (`README.md` beside this file).
 //!
 //! `order.rs` first searches for an order of all transactions that respects every dependency and
 //! real time. If there is one and nothing else is wrong, every model holds. Otherwise `cycles.rs`

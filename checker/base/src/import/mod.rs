@@ -31,7 +31,7 @@ use crate::nemesis;
 
 impl History {
     /// Reads a history and pairs its events. Detects the form from the content: JSON, EDN, Jepsen's
-    /// logs or CSV (`docs/convert.md`). Each may be compressed with gzip or zstd.
+    /// logs or CSV (`README.md` beside this file). Each may be compressed with gzip or zstd.
     ///
     /// A last line that is truncated is left out, because the writer may have been killed while
     /// writing it; [`History::cut_off`] reports that. Any other line that is not an event is an

@@ -2,7 +2,7 @@
 //!
 //! A `send` appends an entry and may return its offset. A `poll` returns entries with their
 //! offsets, and a consumer goes on where its last poll ended. The anomalies have the names of
-//! Jepsen's checker for Kafka (`jepsen.tests.kafka`); `docs/streams.md` lists them.
+//! Jepsen's checker for Kafka (`jepsen.tests.kafka`); `README.md` beside this file lists them.
 //!
 //! Offsets may have gaps, because transactions, compaction and other keys take some. So an entry is
 //! missing only where a producer or a consumer knows of one.

@@ -1,7 +1,7 @@
 //! Decides the levels below serializability that restrict what a transaction may miss.
 //!
 //! Each is defined by a total order of all transactions, which also orders the versions of every
-//! key (`docs/consistency.md`). `facts.rs` says what reads prove about it, `search.rs` looks for an
+//! key (`../README.md`). `facts.rs` says what reads prove about it, `search.rs` looks for an
 //! order that fits, and `visibility.rs` and `timeline.rs` check one order.
 
 mod collect;

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# Apache Kafka in KRaft mode (docs/kafka.md). Every node is a broker and a controller, and each key
+# Apache Kafka in KRaft mode (see README.md). Every node is a broker and a controller, and each key
 # of the workload is a topic with one partition. Clients use librdkafka.
 name: kafka
 install: install Java 17, unpack Kafka to /opt/kafka, and run `pip install confluent-kafka`

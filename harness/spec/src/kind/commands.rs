@@ -92,7 +92,8 @@ pub struct Suite {
     /// The messages of the assertions that every run must reach, or `all`.
     pub require: Option<Names>,
     /// The kinds of fault for which nodes are prepared at their start, so that commands can request
-    /// them, such as `disk` and `power_loss`.
+    /// them: `disk`, `power_loss`, `messages`, `members` and `replace`. For an existing cluster,
+    /// list every kind of fault that commands request.
     pub prepare_for: Option<Vec<String>>,
     /// The command that runs once in place of drivers. Only a workload can name it.
     #[serde(skip)]

@@ -10,12 +10,10 @@
 //!   Mismatches of failed cas are left to the offline checker.
 //! * Everything else is checked by the offline checker, again and again, on the events so far
 //!   (`prefix.rs`). That takes memory in proportion to the history, and at most a quarter of the
-//!   time.
+//!   time. So a violation is reported within five times the duration of one such check.
 //!
 //! Only the offline checker names violations (`confirm`). A name depends on forgotten operations,
 //! and even on later ones: a value that nobody wrote may turn out to be read from the future.
-//!
-//! So a violation is reported within five times the duration of one check of the history so far.
 //!
 //! [`Followed`] reports what neither way could check. These are checked only at the end:
 //!

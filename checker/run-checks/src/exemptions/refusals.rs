@@ -4,8 +4,8 @@
 //! stops serving. On a real machine the call would have worked. The history has a line for each
 //! such *refusal*. It is *open*, and can explain a failure, until service shows that it was
 //! harmless: a write on any node for an outage, and an operation on that node for its crash or lag.
-//! Some refusals stay open (see [`is_lasting`]): a kind of packet that Faultline cannot forward,
-//! and an exit because a system call returned `EINTR`.
+//! Some refusals stay open (see `is_lasting`): a kind of packet that Faultline cannot forward, and
+//! an exit because a system call returned `EINTR`.
 
 use std::collections::BTreeSet;
 

@@ -52,7 +52,7 @@ pub struct Work {
     #[serde(default)]
     pub grow_only: bool,
     /// `stream`: whether consumers commit their offsets, and read them back at the end of a stream.
-    /// The built-in Redis and PostgreSQL clients do not support that.
+    /// The built-in Redis, PostgreSQL and MySQL clients do not support that.
     #[serde(default)]
     pub commits: bool,
     /// `stream`: whether the log may drop any entry but its last.
@@ -95,7 +95,8 @@ pub struct Work {
     #[serde(default)]
     pub negative_balances: bool,
     /// `broker`: how often a message is delivered: `at-least-once` (default), `at-most-once`, or
-    /// `exactly-once`. `stream`: with `at-least-once`, one send may add several entries.
+    /// `exactly-once`. `stream`: with `at-least-once`, one send may add several entries. With
+    /// `exactly-once`, a consumer group must commit each entry once, and skip none.
     #[serde(default)]
     #[schemars(schema_with = "guarantees")]
     pub delivery: Option<Guarantee>,

@@ -330,7 +330,8 @@ pub struct Expectations {
     #[serde(default)]
     pub ok: BTreeMap<String, u64>,
     /// How often each rule of `faults` must have taken effect: one number for all rules, or a list
-    /// with one for each. Default 1. With 0, requested faults may have no effect either.
+    /// with one for each. Default 1. With 0, some scheduled faults may have no effect, but not all
+    /// of them. Faults that a test requests may then all have none.
     #[serde(default)]
     pub faults: Option<Floors>,
     /// The maximum time from the heal until every kind of operation, key and node works again.

@@ -11,9 +11,9 @@ use crate::MemberChange;
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MemberRules {
-    /// The request that lists the members. A change counts only if this list shows it. Most voters
-    /// must list it. `members-agree` compares the lists in the end. Requests are repeated until no
-    /// other fault has begun or ended for 30s.
+    /// The request that lists the members. A change counts only when the lists of most voters show
+    /// it. `members-agree` compares the lists in the end. Requests are repeated until no other
+    /// fault has begun or ended for 30s.
     pub(crate) list: Option<Asked<ListRules>>,
     /// How the system names the member. The other requests see the value as `id`. During an
     /// addition, `member.joins` is true.

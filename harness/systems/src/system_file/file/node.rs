@@ -26,8 +26,8 @@ pub(crate) struct NodeSpec {
     pub(crate) program: Option<Template>,
     /// The arguments with which the program prints its version, for bug reports.
     pub(crate) version: Option<Vec<Template>>,
-    /// The arguments of the program. An empty one is omitted. With an image, they replace its
-    /// command. A literal `""` is kept.
+    /// The arguments of the program. One that renders as nothing is omitted, but a literal `""` is
+    /// kept. With an image, they replace its command.
     #[serde(default)]
     pub(crate) arguments: Vec<Template>,
     /// Environment variables, by name. With an image, they are added to its own, and nothing is
@@ -88,9 +88,9 @@ pub(crate) struct NodeSpec {
     pub(crate) start: StartOrder,
     /// After which exits the node is started again; default `no`. A crash is a violation all the
     /// same. The node restarts one second after it or a sidecar has exited, unless a fault keeps it
-    /// down. As in Docker, and unlike in systemd, it is never given up, except at its first start
-    /// after `ready.within`. After the final heal it must get ready, and then stay up for 5s or
-    /// exit with 0.
+    /// down. No fault can kill or pause it meanwhile. As in Docker, the number of restarts has no
+    /// limit, but the first start must succeed within `ready.within`. After the final heal it must
+    /// get ready, and then stay up for 5s or exit with 0.
     #[serde(default)]
     pub(crate) restart: RestartPolicy,
 }

@@ -102,7 +102,7 @@ pub(super) fn sections<'a>(
     let failures = Vec::from_iter(compared.earlier.into_iter().flat_map(|it| &it.failures));
     let is_shown = |group: &Group| failures.iter().any(|failure| failure.is_about(group));
     let mut sections = Vec::new();
-    for (title, groups) in compared.summary.sections() {
+    for (title, groups) in compared.summary.all_sections() {
         let others = Vec::from_iter(groups.iter().filter(|group| !is_shown(group)));
         if !others.is_empty() {
             sections.push((title, others));
@@ -252,6 +252,7 @@ mod tests {
             "{summary}"
         );
         assert!(summary.contains("| also: recovery | | |"), "{summary}");
+        assert!(summary.contains("| recovery | 1 | `faultline run w.yaml --seed=2"), "{summary}");
         let json: serde_json::Value = serde_json::from_str(&read("campaign.json")).unwrap();
         assert_eq!(json["failures"][0]["trials"], 2);
         let page = read("report.html");

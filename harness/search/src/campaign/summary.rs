@@ -40,6 +40,12 @@ pub struct Summary {
     pub failures: Vec<Group>,
     /// Violations that the user knows already.
     pub known: Vec<Group>,
+    /// The violations that never come first in a run, and so have no group above.
+    #[serde(skip)]
+    pub further: Vec<Group>,
+    /// The same for those that the user knows already.
+    #[serde(skip)]
+    pub further_known: Vec<Group>,
     /// Unknown runs, by the check that was unknown.
     #[serde(rename = "undecided")]
     pub unknown: Vec<Group>,
@@ -147,6 +153,12 @@ impl Summary {
                 || accepted.iter().any(|record| !record.otherwise_unknown),
         };
 
+        let failures = groups(&new);
+        let known_failures = groups(accepted);
+        let (further_known, further) = further_violations(&runs, &failures, &known_failures)
+            .into_iter()
+            .partition(|group| known.accepts(&group.example, &group.cause));
+
         let mut summary = Self {
             format: FORMAT,
             exit_code: counts.exit_code(shortfalls.is_empty()),
@@ -155,8 +167,10 @@ impl Summary {
             notes,
             distinct_violations: BTreeSet::from_iter(distinct).len(),
             runs: counts,
-            failures: groups(&new),
-            known: groups(accepted),
+            failures,
+            known: known_failures,
+            further,
+            further_known,
             unknown: groups(with(RunOutcome::Undecided).copied()),
             errors: groups(with(RunOutcome::Failed).copied()),
             assertions: Assertions::sum(runs.iter().map(|run| run.assertions.clone())),
@@ -266,15 +280,31 @@ impl Summary {
 
     /// Returns the groups of runs that have any, with their titles.
     pub fn sections(&self) -> impl Iterator<Item = (&'static str, &[Group])> {
-        let sections: [(_, &[Group]); 6] = [
+        let violations: [(_, &[Group]); 2] =
+            [("Violations", &self.failures), ("Known violations", &self.known)];
+        let others = self.other_sections();
+        violations.into_iter().chain(others).filter(|(_, groups)| !groups.is_empty())
+    }
+
+    /// The same with a group for every distinct violation, for reports that have room for them.
+    pub fn all_sections(&self) -> impl Iterator<Item = (&'static str, &[Group])> {
+        let violations: [(_, &[Group]); 4] = [
             ("Violations", &self.failures),
+            ("Further violations in these runs", &self.further),
             ("Known violations", &self.known),
+            ("Further known violations", &self.further_known),
+        ];
+        let others = self.other_sections();
+        violations.into_iter().chain(others).filter(|(_, groups)| !groups.is_empty())
+    }
+
+    fn other_sections(&self) -> [(&'static str, &[Group]); 4] {
+        [
             ("Unknown", &self.unknown),
             ("Failed runs", &self.errors),
             ("Flaky", &self.flaky),
             ("Warnings", &self.warnings),
-        ];
-        sections.into_iter().filter(|(_, groups)| !groups.is_empty())
+        ]
     }
 }
 
@@ -288,6 +318,15 @@ impl Group {
         let command = example.plan.command();
         let example = example.clone();
         Self { cause, runs: 0, also: BTreeSet::new(), command, example }
+    }
+
+    /// Counts a run. The first one whose directory was kept becomes the example.
+    fn add(&mut self, record: &Record) {
+        self.runs += 1;
+        if self.example.run_directory.is_none() && record.run_directory.is_some() {
+            self.command = record.plan.command();
+            self.example = record.clone();
+        }
     }
 }
 
@@ -393,13 +432,26 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
         let group = groups
             .entry(record.cause())
             .or_insert_with(|| Group::new(record.cause().into(), record));
-        group.runs += 1;
+        group.add(record);
         group.also.extend(record.violations.iter().skip(1).cloned());
-        if group.example.run_directory.is_none() && record.run_directory.is_some() {
-            group.command = record.plan.command();
-            group.example = record.clone();
+    }
+    most_frequent_first(groups)
+}
+
+/// Groups runs by each of their violations that is not the cause of one of the given groups.
+fn further_violations(runs: &[&Record], new: &[Group], known: &[Group]) -> Vec<Group> {
+    let causes = BTreeSet::from_iter(new.iter().chain(known).map(|group| group.cause.as_str()));
+    let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
+    for record in runs.iter().filter(|record| record.outcome == RunOutcome::Violation) {
+        for violation in record.distinct_violations().filter(|it| !causes.contains(it)) {
+            let group = groups.entry(violation);
+            group.or_insert_with(|| Group::new(violation.into(), record)).add(record);
         }
     }
+    most_frequent_first(groups)
+}
+
+fn most_frequent_first(groups: BTreeMap<&str, Group>) -> Vec<Group> {
     let mut groups: Vec<_> = groups.into_values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.runs));
     groups
@@ -421,6 +473,20 @@ mod tests {
         assert_eq!(summary.failures[0].also, BTreeSet::from(["recovery".to_string()]));
         assert_eq!(summary.unknown[0].cause, "host");
         assert_eq!(summary.exit_code, ExitCode::Violation);
+    }
+
+    #[test]
+    fn violation_that_never_comes_first_has_an_example_that_shows_it() {
+        let runs = [
+            record(1, RunOutcome::Violation, &["stale read"]),
+            record(2, RunOutcome::Violation, &["stale read", "lost write", "crash"]),
+        ];
+        let known = Known::parse(Path::new("known.txt"), "crash");
+        let summary = Summary::of(&results(runs), &known, None);
+        let examples = summary.all_sections().map(|(_, groups)| &groups[0]);
+        let examples = Vec::from_iter(examples.map(|it| (it.cause.as_str(), it.example.plan.seed)));
+        assert_eq!(examples, [("stale read", 1), ("lost write", 2), ("crash", 2)]);
+        assert_eq!(summary.further_known[0].cause, "crash");
     }
 
     #[test]

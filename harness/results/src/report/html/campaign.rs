@@ -33,11 +33,15 @@ pub(in super::super) fn campaign(
     );
     if let Some(earlier) = compared.earlier {
         page += &nights::by_night(earlier);
-        page.extend(earlier.failures.iter().map(|failure| nights::failure(directory, failure)));
+        for failure in &earlier.failures {
+            let mut groups = summary.all_sections().flat_map(|(_, groups)| groups);
+            let steps = groups.find(|it| failure.is_about(it)).map_or(&[][..], Group::explanation);
+            page += &nights::failure(directory, failure, &explanation(steps));
+        }
     }
     for (title, groups) in sections(compared) {
         page += &format!("<h2>{title}</h2>\n");
-        page.extend(groups.iter().map(|group| section(directory, group)));
+        page.extend(groups.iter().map(|group| section(directory, summary, group)));
     }
     if !summary.never.is_empty() {
         let gaps = summary.never.iter().map(|gap| format!("<li>{}</li>", escape(&gap.to_string())));
@@ -57,29 +61,48 @@ pub(in super::super) fn campaign(
     page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
-fn section(directory: &Path, group: &Group) -> String {
+fn section(directory: &Path, summary: &Summary, group: &Group) -> String {
     let mut text = format!(
-        "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n",
+        "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n{}",
         prose(&group.cause),
         counted(group.runs, "run"),
+        explanation(group.explanation()),
     );
     if let Some(reason) = &group.example.reason {
         text += &format!("<p>{}</p>\n", escape(reason));
     }
+    let run = group.example.run_within(directory);
+    if let Some(run) = &run {
+        let link = address_of_run(directory, run);
+        text +=
+            &format!("<p><a href=\"{link}\">Report of seed {}</a></p>\n", group.example.plan.seed);
+    }
+    text += &format!("<p>Again: <code>{}</code></p>\n", escape(&group.command));
     if !group.also.is_empty() {
         let also: String =
             group.also.iter().map(|also| format!("<li>{}</li>", escape(also))).collect();
         text += &format!("<p>In some of them also:</p><ul>{also}</ul>\n");
     }
-    if let Some(run) = group.example.run_within(directory) {
-        let link = address(&run.to_string_lossy());
-        text += &Quotes::of_run(directory, &run, true);
-        text += &format!(
-            "<p><a href=\"{link}/report.html\">Report of seed {}</a></p>\n",
-            group.example.plan.seed
-        );
+    // One bug often causes a dozen violations, and the logs before the first are closest to it.
+    let is_further = summary.further.contains(group) || summary.further_known.contains(group);
+    if let Some(run) = run.filter(|_| !is_further) {
+        text += &Quotes::of_violation(directory, &run, &group.cause);
     }
-    text + &format!("<p>Again: <code>{}</code></p></section>\n", escape(&group.command))
+    text + "</section>\n"
+}
+
+/// Formats the summary of a violation, and the steps that explain it.
+fn explanation(lines: &[String]) -> String {
+    let Some((summary, steps)) = lines.split_first() else { return String::new() };
+    let steps = String::from_iter(steps.iter().map(|step| format!("<li>{}</li>", escape(step))));
+    let steps = if steps.is_empty() { steps } else { format!("<ol>{steps}</ol>") };
+    format!("<p>{}</p>{steps}\n", escape(summary))
+}
+
+/// Returns the address of the page of a run. One that passed has none, so it is its directory.
+fn address_of_run(directory: &Path, run: &Path) -> String {
+    let page = if directory.join(run).join("report.html").is_file() { "report.html" } else { "" };
+    format!("{}/{page}", address(&run.to_string_lossy()))
 }
 
 /// Lists the runs of each workload.

@@ -61,19 +61,22 @@ pub(super) fn by_night(nights: &Nights) -> String {
 }
 
 /// Describes a failure, with the logs that led to it if the result in `directory` has its run.
-pub(super) fn failure(directory: &Path, failure: &Failure) -> String {
+/// The `explanation` is HTML.
+pub(super) fn failure(directory: &Path, failure: &Failure, explanation: &str) -> String {
     let run = match &failure.run {
         Some(run) => {
-            let is_own = run.starts_with(RUNS);
-            let quotes = if is_own { Quotes::of_run(directory, run, true) } else { String::new() };
             let link = address(&run.to_string_lossy());
-            format!("{quotes}<p><a href=\"{link}/report.html\">Report of a run</a></p>")
+            let mut html = format!("<p><a href=\"{link}/report.html\">Report of a run</a></p>");
+            if run.starts_with(RUNS) {
+                html += &Quotes::of_violation(directory, run, &failure.fingerprint);
+            }
+            html
         }
         None => "<p>No run of it was kept</p>".into(),
     };
     let example = failure.warning.as_ref().map(|it| format!("<p>{}</p>", prose(it)));
     format!(
-        "<section class=\"violation {}\"><h3>{}: {}</h3>\n{}\
+        "<section class=\"violation {}\"><h3>{}: {}</h3>\n{}{explanation}\
          <ul><li>{}</li><li>{}</li><li>again: <code>{}</code></li></ul>{run}</section>\n",
         class(failure.status),
         status(failure),

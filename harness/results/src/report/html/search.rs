@@ -30,7 +30,7 @@ pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary
         page += &nights::by_night(earlier);
         // List only failures that this search did not find. The others follow as its findings.
         let absent = earlier.failures.iter().filter(|failure| failure.runs == 0);
-        page.extend(absent.map(|failure| nights::failure(directory, failure)));
+        page.extend(absent.map(|failure| nights::failure(directory, failure, "")));
     }
     if !summary.findings.is_empty() {
         page += &format!("<h2>Findings</h2>\n{}", contents(summary));

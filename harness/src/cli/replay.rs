@@ -182,7 +182,7 @@ fn is_reproduced(then: &Judgement, now: &Judgement) -> bool {
 /// Formats a verdict as `a violation (linearizable)`.
 fn describe_verdict(run_verdict: &Judgement) -> String {
     let name = match run_verdict.verdict {
-        Verdict::Valid => "valid",
+        Verdict::Valid => "a pass",
         Verdict::Unknown => "an unknown verdict",
         Verdict::Invalid => "a violation",
     };

@@ -143,7 +143,7 @@ fn stored_runs_are_replayed_with_their_verdicts() {
         let place = samples_of(release);
         let run = format!("{release}/pass");
         let this = env!("CARGO_BIN_EXE_faultline");
-        let words = ["valid reproduced in 1 of 1 runs"];
+        let words = ["a pass reproduced in 1 of 1 runs"];
         check(&place, &["replay", &run, "--node-bin", this, "--quiet"], 0, &words);
     }
 }
@@ -163,7 +163,7 @@ fn stored_run_of_with_is_replayed_with_the_fault_that_its_command_requests() {
         let info = place.read(&format!("{run}/run.json"));
         let info = info.replace(recorded_in, directory.to_str().unwrap());
         place.file(&format!("{run}/run.json"), &info);
-        let words = ["pause n1", "valid reproduced in 1 of 1 runs"];
+        let words = ["pause n1", "a pass reproduced in 1 of 1 runs"];
         check(&place, &["replay", &run, "--trust"], 0, &words);
     }
 }

@@ -359,7 +359,7 @@ fn a_replay_of_what_the_workload_does_not_have_is_bad_input() {
     }
     // A run that was killed has no verdict yet.
     std::fs::remove_file(place.path().join("runs/latest/verdict.json")).unwrap();
-    check(&place, &["replay", "runs/latest"], 0, &["valid reproduced in 1 of 1 runs"]);
+    check(&place, &["replay", "runs/latest"], 0, &["a pass reproduced in 1 of 1 runs"]);
 }
 
 #[test]

@@ -1,6 +1,10 @@
 //! Locks on files and directories, which keep other processes away.
 
 use std::fs::{File, TryLockError};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use rustix::fs::{major, minor};
 
 /// An exclusive lock. It ends when it is dropped, or with the process.
 #[derive(Debug)]
@@ -31,6 +35,29 @@ impl Drop for Lock {
     }
 }
 
+/// The locks that are held at one moment, as `/proc/locks` lists them. Trying a lock would show
+/// that too, but others would then take this process for its owner.
+///
+/// The kernel leaves out the locks of other machines and of other containers.
+#[derive(Debug)]
+pub struct HeldLocks(Vec<procfs::Lock>);
+
+impl HeldLocks {
+    pub fn read() -> Self {
+        Self(procfs::locks().unwrap_or_default())
+    }
+
+    /// Whether a file or directory is locked.
+    pub fn include(&self, path: &Path) -> bool {
+        let Ok(file) = path.metadata() else { return false };
+        let device = (major(file.dev()), minor(file.dev()));
+        // Btrfs and overlays give their files other virtual devices than their locks.
+        let is_virtual = device.0 == 0;
+        let mut same_inode = self.0.iter().filter(|lock| lock.inode == file.ino());
+        same_inode.any(|lock| is_virtual || (lock.devmaj, lock.devmin) == device)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -45,5 +72,14 @@ mod tests {
         drop(lock);
         assert!(Lock::take(open()).is_some());
         drop(inherited);
+    }
+
+    #[test]
+    fn lock_is_listed_while_it_is_held() {
+        let place = tempfile::tempdir().unwrap();
+        let lock = Lock::take(File::open(place.path()).unwrap()).unwrap();
+        assert!(HeldLocks::read().include(place.path()));
+        drop(lock);
+        assert!(!HeldLocks::read().include(place.path()));
     }
 }

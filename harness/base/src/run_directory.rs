@@ -18,7 +18,7 @@ use crate::lock::Lock;
 use crate::output_file;
 
 /// The link to the newest run of a directory.
-const LATEST: &str = "latest";
+pub const LATEST: &str = "latest";
 
 /// The content of `run.json`: how to check and how to repeat the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]

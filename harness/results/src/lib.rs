@@ -6,9 +6,11 @@
 pub mod bundle;
 pub mod export;
 pub mod logs;
+mod old_archives;
 pub mod old_runs;
 pub mod reference;
 pub mod report;
 pub mod serve;
+pub mod state;
 pub mod stored;
 mod story;

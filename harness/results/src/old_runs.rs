@@ -8,69 +8,87 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
 use checker::history::{Compression, Compressor};
-use checker::verdict::Verdict;
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
-use faultline_base::lock::Lock;
-use faultline_base::run_directory::{RunInfo, logs};
+use faultline_base::lock::{HeldLocks, Lock};
+use faultline_base::run_directory::{LATEST, RunInfo, logs};
 use faultline_os::ledger::cleanup;
 use serde::Deserialize;
 use walkdir::WalkDir;
+
+use crate::state::State;
 
 /// A run directory.
 #[derive(Debug)]
 pub struct OldRun {
     pub path: PathBuf,
     pub info: RunInfo,
-    /// Missing if the run failed, was killed, or still runs.
-    pub verdict: Option<Verdict>,
+    pub state: State,
     pub started: SystemTime,
     /// The size of all files, in bytes.
     pub bytes: u64,
-    /// Keeps others from using the directory. None while its run is alive.
-    lock: Option<Lock>,
 }
 
 impl OldRun {
-    /// Whether the run is still going on.
-    pub fn is_running(&self) -> bool {
-        self.lock.is_none()
-    }
-
     /// Returns the name of the directory.
     pub fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// Returns the result in a word, one of [`RESULTS`].
-    pub fn result(&self) -> &'static str {
-        let [valid, violation, unknown, failed, running] = RESULTS;
-        if self.is_running() {
-            return running;
-        }
-        match self.verdict {
-            Some(Verdict::Valid) => valid,
-            Some(Verdict::Invalid) => violation,
-            Some(Verdict::Unknown) => unknown,
-            None => failed,
-        }
+    pub(crate) fn has_verdict(&self) -> bool {
+        !matches!(self.state, State::Error | State::Running)
     }
 }
 
-/// The results of runs.
-pub(crate) const RESULTS: [&str; 5] = ["valid", "violation", "undecided", "failed", "running"];
-
 /// Lists the run directories in a directory, newest first. Whatever else is there is left out,
-/// links included.
+/// links included. It takes no lock, so it disturbs neither a run nor another reader.
 pub fn list(directory: &Path) -> anyhow::Result<Vec<OldRun>> {
-    let entries = std::fs::read_dir(directory)
-        .with_context(|| format!("cannot read {}", directory.display()))?;
-    let mut runs: Vec<_> = entries.flatten().filter_map(|entry| old_run(&entry)).collect();
-    runs.sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
-    Ok(runs)
+    std::fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?;
+    Ok(list_all(&[directory.into()]))
 }
 
-/// Reads a run directory. None if it is something else.
-fn old_run(entry: &DirEntry) -> Option<OldRun> {
+/// The same for several directories, of which some may be missing.
+pub(crate) fn list_all(directories: &[PathBuf]) -> Vec<OldRun> {
+    let mut runs = read(directories.iter().flat_map(|directory| entries(directory)));
+    runs.sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
+    runs
+}
+
+/// Finds a run by its name, or by `latest`. The name is only compared with what the directory
+/// lists, so it cannot lead out of it.
+pub(crate) fn find(directory: &Path, name: &str) -> Option<OldRun> {
+    let name = match name {
+        LATEST => directory.join(LATEST).read_link().ok()?,
+        _ => name.into(),
+    };
+    read(entries(directory).filter(|entry| entry.file_name() == name.as_os_str())).pop()
+}
+
+fn entries(directory: &Path) -> impl Iterator<Item = DirEntry> + use<> {
+    std::fs::read_dir(directory).into_iter().flatten().flatten()
+}
+
+/// Reads those entries that are run directories.
+fn read(entries: impl Iterator<Item = DirEntry>) -> Vec<OldRun> {
+    // A run locks its directory, describes itself, stores its verdict and unlocks. Reading in this
+    // order never mistakes one that begins or ends meanwhile for an error.
+    let described = Vec::from_iter(entries.filter_map(|entry| description(&entry)));
+    let locks = HeldLocks::read();
+    let mut runs = Vec::new();
+    for (path, info) in described {
+        let Ok(started) = humantime::parse_rfc3339(&info.started) else { continue };
+        let state = match verdict(&path.join("verdict.json")) {
+            Some(verdict) => ExitCode::from(verdict).into(),
+            None if locks.include(&path) => State::Running,
+            None => State::Error,
+        };
+        runs.push(OldRun { state, started, bytes: size(&path), path, info });
+    }
+    runs
+}
+
+/// Reads the description of a run directory. None if it is something else.
+fn description(entry: &DirEntry) -> Option<(PathBuf, RunInfo)> {
     if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
         return None;
     }
@@ -79,13 +97,7 @@ fn old_run(entry: &DirEntry) -> Option<OldRun> {
     // As `RunDirectory::create` names it.
     let is_named_by_us =
         entry.file_name().to_string_lossy().starts_with(&format!("{}-", info.workload));
-    if !is_named_by_us || !path.join("workload.yaml").is_file() {
-        return None;
-    }
-    let started = humantime::parse_rfc3339(&info.started).ok()?;
-    let lock = Lock::take(File::open(&path).ok()?);
-    let verdict = verdict(&path.join("verdict.json"));
-    Some(OldRun { verdict, started, bytes: size(&path), lock, path, info })
+    (is_named_by_us && path.join("workload.yaml").is_file()).then_some((path, info))
 }
 
 fn verdict(path: &Path) -> Option<Verdict> {
@@ -124,21 +136,25 @@ pub fn prune(directory: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>>
     let is_old =
         |run: &OldRun| now.duration_since(run.started).is_ok_and(|age| age >= pruning.older_than);
     let mut runs = list(directory)?;
-    let mut removed = runs.split_off(pruning.keep.min(runs.len()));
-    removed.retain(|run| {
-        is_old(run) && !run.is_running() && !left.running.contains(&run.path) && !has_faults(run)
-    });
+    let mut unwanted = runs.split_off(pruning.keep.min(runs.len()));
+    unwanted.retain(|run| is_old(run) && !left.running.contains(&run.path) && !has_faults(run));
+    let mut removed = Vec::new();
+    for run in unwanted {
+        // A harness holds the lock also after its verdict, while it writes its reports.
+        let Some(_lock) = File::open(&run.path).ok().and_then(Lock::take) else { continue };
+        if !pruning.is_dry {
+            // Links within the directory are removed, not followed.
+            std::fs::remove_dir_all(&run.path)
+                .with_context(|| format!("cannot remove {}", run.path.display()))?;
+        }
+        removed.push(run);
+    }
     if pruning.is_dry {
         return Ok(removed);
     }
-    for run in &removed {
-        // Links within the directory are removed, not followed.
-        std::fs::remove_dir_all(&run.path)
-            .with_context(|| format!("cannot remove {}", run.path.display()))?;
-    }
 
     // Remove the link to the latest run if it now dangles.
-    let latest = directory.join("latest");
+    let latest = directory.join(LATEST);
     if latest.is_symlink() && !latest.exists() {
         let _ = std::fs::remove_file(latest);
     }
@@ -216,6 +232,21 @@ mod tests {
         assert_eq!(paths(Pruning { keep: 1, ..Pruning::default() }), std::slice::from_ref(&old));
         assert!(!old.exists() && newer.exists() && alive.path().exists() && elsewhere.exists());
         assert!(directory.join("mine").exists() && directory.join("quick-notes").exists());
+    }
+
+    #[test]
+    fn listing_takes_no_lock_and_a_run_with_a_verdict_is_never_running() {
+        let place = tempfile::tempdir().unwrap();
+        let alive = run(place.path(), "2001-01-01T00:00:00Z");
+        let path = alive.path().to_path_buf();
+        assert_eq!(list(place.path()).unwrap()[0].state, State::Running);
+        drop(alive);
+        let listed = list(place.path()).unwrap();
+        assert_eq!(listed[0].state, State::Error);
+
+        let _lock = Lock::take(File::open(&path).unwrap()).expect("the list holds no lock");
+        std::fs::write(path.join("verdict.json"), r#"{"verdict":"invalid"}"#).unwrap();
+        assert_eq!(find(place.path(), LATEST).unwrap().state, State::Fail);
     }
 
     #[test]

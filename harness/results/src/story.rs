@@ -280,9 +280,8 @@ impl IncidentRow<'_> {
     }
 
     pub(crate) fn remarks(&self) -> String {
-        let Incident { exited, healed, recovered, degraded, permanent, .. } = self.incident;
+        let Incident { exited, permanent, .. } = self.incident;
         let has_faults = !self.faults.is_empty();
-        let could_recover = !has_faults || healed.is_some() && !permanent;
 
         let mut remarks: Vec<String> = Vec::new();
         if self.has_first_violation {
@@ -301,7 +300,7 @@ impl IncidentRow<'_> {
             remarks.push("never healed".into());
         }
         remarks.extend(self.below_baseline());
-        if could_recover && recovered.is_none() && !degraded {
+        if has_no_recovery(self.incident) {
             remarks.push("no recovery".into());
         }
         if has_faults && self.faults.iter().all(|fault| self.verdict.is_without_effect(fault)) {
@@ -325,6 +324,13 @@ impl IncidentRow<'_> {
         };
         Some(format!("below the baseline{length}{what}"))
     }
+}
+
+/// Whether the system did not serve again after an incident, although no fault was left.
+pub(crate) fn has_no_recovery(incident: &Incident) -> bool {
+    let Incident { faults, healed, recovered, degraded, permanent, .. } = incident;
+    let could_recover = faults.is_empty() || healed.is_some() && !permanent;
+    could_recover && recovered.is_none() && !degraded
 }
 
 /// Formats an outage, which is unknown if no client tried.

@@ -156,7 +156,7 @@ enum Command {
     Explain(explain::ExplainArguments),
     /// List earlier runs
     Runs(runs::RunsArguments),
-    /// Browse and compare runs, including live ones
+    /// Browse runs, campaigns and searches, and compare runs
     Serve(serve::ServeArguments),
     /// Remove old runs
     Prune(prune::PruneArguments),

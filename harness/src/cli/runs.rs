@@ -8,6 +8,7 @@ use faultline_base::console::{Screen, out};
 use faultline_base::sanitize;
 use faultline_results::old_runs::{OldRun, list};
 use faultline_results::report::table;
+use faultline_results::state::State;
 use serde_json::json;
 
 use super::detached::is_detached;
@@ -40,13 +41,15 @@ pub(super) fn text(runs: &[OldRun]) -> String {
     for run in runs {
         let size = format!("{:.1} MB", run.bytes as f64 / 1e6);
         let path = sanitize::line(&run.path.display());
-        table.add_row([result(run).to_string(), run.info.seed.to_string(), size, path]);
+        let result = if is_up(run) { "UP" } else { run.state.word() };
+        table.add_row([result.to_string(), run.info.seed.to_string(), size, path]);
     }
     table.trim_fmt()
 }
 
-fn result(run: &OldRun) -> &'static str {
-    if run.is_running() && is_detached(&run.path) { "up" } else { run.result() }
+/// Whether the run is a cluster of `faultline up`, which waits for `faultline down`.
+fn is_up(run: &OldRun) -> bool {
+    run.state == State::Running && is_detached(&run.path)
 }
 
 fn json(run: &OldRun) -> serde_json::Value {
@@ -56,7 +59,7 @@ fn json(run: &OldRun) -> serde_json::Value {
         "seed": run.info.seed,
         "started": run.info.started,
         "command": run.info.command,
-        "result": result(run),
+        "result": if is_up(run) { "up" } else { run.state.key() },
         "bytes": run.bytes,
     })
 }

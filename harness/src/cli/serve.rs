@@ -19,8 +19,8 @@ use super::{Exit, run_failed, usage};
         address cannot be used"
 )]
 pub(super) struct ServeArguments {
-    /// The directory of runs
-    #[arg(value_name = "DIR", default_value = "runs")]
+    /// Show the runs in DIR and DIR/runs, and the campaigns and searches up to two levels below it
+    #[arg(value_name = "DIR", default_value = ".")]
     directory: PathBuf,
     /// The address and port to listen on. Port 0 takes a free one
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
@@ -47,7 +47,7 @@ pub(super) fn serve(arguments: &ServeArguments) -> Exit {
     let runtime = tokio::runtime::Runtime::new().map_err(run_failed)?;
     let served = runtime.block_on(async {
         let listener = TcpListener::bind(listen).await?;
-        out!("runs in {} at http://{}/", directory.display(), listener.local_addr()?);
+        out!("results in {} at http://{}/", directory.display(), listener.local_addr()?);
         tokio::select! {
             served = serve::run(listener, directory.clone(), Access::new(token.as_deref())) => served,
             interrupted = tokio::signal::ctrl_c() => interrupted,

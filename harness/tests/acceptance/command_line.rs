@@ -127,7 +127,7 @@ fn reports_cover_all_runs_of_a_command() {
     assert!(place.read("j.xml").contains("errors=\"1\""), "{}", place.read("j.xml"));
     assert!(place.read("page.md").contains("| ERROR | w | 7 |"), "{}", place.read("page.md"));
 
-    check(&place, &["runs"], 0, &["valid", "failed", "runs/w-"]);
+    check(&place, &["runs"], 0, &["PASS", "ERROR", "runs/w-"]);
     check(&place, &["prune"], 2, &["--keep"]);
     check(&place, &["prune", "--out", "runs"], 2, &["--keep"]);
     check(&place, &["prune", "--keep", "1"], 0, &["4 runs removed"]);

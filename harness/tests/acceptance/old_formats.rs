@@ -10,12 +10,8 @@ use test_support::scheduler::concurrently;
 use test_support::{Place, RELEASES, check, has_namespaces, repository, samples_of, text};
 
 /// The runs of a complete set of samples, with the word for their verdicts.
-const RUNS: [(&str, &str); 4] = [
-    ("pass", "valid"),
-    ("violation", "violation"),
-    ("undecided", "undecided"),
-    ("interrupted", "undecided"),
-];
+const RUNS: [(&str, &str); 4] =
+    [("pass", "PASS"), ("violation", "FAIL"), ("undecided", "UNKNOWN"), ("interrupted", "UNKNOWN")];
 
 /// Returns the releases that have [`RUNS`] and certificates. The archive of 570dc957 has only what
 /// that stored differently.

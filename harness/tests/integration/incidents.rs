@@ -134,7 +134,7 @@ fn warning_makes_a_run_unknown_for_every_command_and_report() {
         assert!(report.contains(verdict) && report.contains(WARNING), "{file}");
     }
     check(&place, &["check", "runs/latest", "--quiet"], 3, &[WARNING]);
-    check(&place, &["runs"], 0, &["undecided"]);
+    check(&place, &["runs"], 0, &["UNKNOWN"]);
     check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 3, &[WARNING]);
     check(&place, &["merge", "campaign", "--out=all"], 3, &[WARNING]);
     assert!(place.read("all/junit.xml").contains("<error"));

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::os::unix::fs::symlink;
 use std::process::{Child, Stdio};
 
-use test_support::{Place, check};
+use test_support::{Place, check, text};
 
 const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                         workload: { kind: register, keys: 1 }\nduration: 20s\nfaults: none\n";
@@ -80,14 +80,17 @@ fn runs_are_listed_shown_and_compared_while_one_goes_on() {
 
     let count = |path: &str| server.get(path).1.matches("href=").count();
     assert_eq!(
-        [count("/?result=valid"), count("/?result=running"), count("/?search=x")],
+        [count("/?result=pass&search=+W-+"), count("/?result=running"), count("/?search=x")],
         [2, 1, 0]
     );
     let names = links.iter().map(|link| link.trim_matches('/').trim_start_matches("runs/"));
     let names: Vec<_> = names.collect();
     let (_, compared) = server.get(&format!("/compare?run={}&run={}", names[1], names[2]));
     assert!(compared.contains("write, p99") && compared.contains("slowest recovery"), "{compared}");
-    assert_eq!(server.get(&format!("/compare?run={}", names[1])).0, 400);
+    let (_, choice) = server.get(&format!("/compare?run={}&run={}", names[0], names[1]));
+    assert!(choice.contains("Choose two different runs with a verdict"), "{choice}");
+    let listed = text(&place.output(&["runs"]));
+    assert_eq!(["RUNNING", "PASS"].map(|word| listed.matches(word).count()), [1, 2], "{listed}");
     going_on.kill().unwrap();
     going_on.wait().unwrap();
 }
@@ -119,6 +122,7 @@ fn campaign_is_shown_with_the_run_directory_of_its_failure() {
 
     let written = place.path().join("runs/c/report.html");
     std::fs::remove_file(&written).unwrap();
+    assert!(server.get(&campaign).1.contains("<code>faultline report runs/c</code>"));
     check(&place, &["report", "runs/c"], 0, &["runs/c/report.html"]);
     assert!(std::fs::read_to_string(written).unwrap().contains("availability"));
 }
@@ -139,10 +143,11 @@ fn strangers_and_hostile_run_directories_get_nothing() {
     let server = Server::start(&place, None);
     let (_, list) = server.get("/");
     assert!(list.contains("&lt;b&gt;-1") && !list.contains("<b>-1"), "{list}");
-    let (status, page) = server.get("/runs/%3Cb%3E-1/");
-    assert!(status == 200 && !page.contains("steal()"), "{page}");
+    for path in ["/runs/%3Cb%3E-1/", "/runs/%3Cb%3E-1/report.html"] {
+        let (status, page) = server.get(path);
+        assert!(status == 200 && !page.contains("steal()"), "{page}");
+    }
     for path in [
-        "/runs/%3Cb%3E-1/report.html",
         "/runs/../secret",
         "/runs/%2E%2E/",
         "/runs/%2E%2E%2Fruns%2F%3Cb%3E-1/",

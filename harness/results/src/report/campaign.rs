@@ -61,13 +61,6 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
     text + &painted_rows(&result, screen) + "\n" + &summary.meaning()
 }
 
-/// Builds the page of a campaign, in which every violation counts.
-pub(crate) fn campaign_page(directory: &Path) -> anyhow::Result<String> {
-    let results = Results::read(directory)?;
-    let summary = &Summary::of(&results, &Known::default(), None);
-    Ok(html::campaign(directory, &results, &Compared { summary, earlier: None }))
-}
-
 /// Writes all reports into the directory of a campaign.
 pub fn write_campaign(
     directory: &Path,

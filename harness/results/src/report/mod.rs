@@ -36,13 +36,14 @@ use faultline_base::{output_file, sanitize};
 use self::remarks::remarks;
 use self::scope::scope;
 use crate::old_runs::OldRun;
+use crate::state::State;
 use crate::stored::read_verdict;
 use crate::story::Story;
 pub use crate::story::seconds;
-pub(crate) use campaign::campaign_page;
 pub use campaign::{campaign_summary, record_line, write_campaign};
 pub use difference::difference;
 pub use github::GitHub;
+pub(crate) use html::served;
 pub use invocation::{Invocation, ReportFiles};
 pub(crate) use markdown::steps;
 pub use nights::nights_summary;
@@ -136,59 +137,26 @@ pub fn write_page(
     output_file::write_text(file, &page).with_context(|| format!("cannot write {}", file.display()))
 }
 
-/// Builds the page that lists campaigns by name, and the runs with this `result` whose name
-/// contains `search`.
-pub(crate) fn runs_page(
-    campaigns: &[String],
-    runs: &[OldRun],
-    search: &str,
-    result: &str,
-) -> String {
-    html::runs_page(campaigns, runs, search, result)
-}
-
 /// Builds the page of a run, which may still go on.
 pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     match read_verdict(&run.path)? {
-        Some(run_verdict) if !run.is_running() => {
+        Some(run_verdict) => {
             let info = sanitize::texts(&run.info);
             let run_verdict = sanitize::texts(&run_verdict);
             html::page(&run.path, Some(&info), "", &run_verdict, &(*limits).into())
         }
-        _ => html::unfinished_page(run, limits),
+        None => html::unfinished_page(run, limits),
     }
-}
-
-/// Builds the page that compares two runs.
-pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
-    let checked = |run| -> anyhow::Result<(_, Judgement)> {
-        let run: &OldRun = run;
-        let run_verdict = read_verdict(&run.path)?;
-        let run_verdict =
-            run_verdict.with_context(|| format!("{} has no verdict yet", run.name()))?;
-        Ok((run, sanitize::texts(&run_verdict)))
-    };
-    let [first, second] = runs;
-    html::comparison_page([checked(first)?, checked(second)?], limits)
 }
 
 /// Returns the word for a verdict. Unknown is no kind of pass.
 fn word(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Valid => "PASS",
-        Verdict::Invalid => "FAIL",
-        Verdict::Unknown => "UNKNOWN",
-    }
+    code_word(verdict.into())
 }
 
 /// Returns the word for the result of several runs.
 fn code_word(code: ExitCode) -> &'static str {
-    match code {
-        ExitCode::Valid => word(Verdict::Valid),
-        ExitCode::Violation => word(Verdict::Invalid),
-        ExitCode::Undecided => word(Verdict::Unknown),
-        ExitCode::Usage | ExitCode::RunFailed => "ERROR",
-    }
+    State::from(code).word()
 }
 
 /// Says how many runs were not started.

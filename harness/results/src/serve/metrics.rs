@@ -17,7 +17,8 @@ use faultline_base::sanitize::shortened;
 use flate2::read::MultiGzDecoder;
 
 use super::files::refuse_links;
-use crate::old_runs::{OldRun, RESULTS, list};
+use crate::old_runs::OldRun;
+use crate::state::State;
 
 /// How many runs have metrics: the newest ones.
 const RUNS_MAX: usize = 20;
@@ -48,9 +49,8 @@ struct Sums {
 }
 
 impl Metrics {
-    /// Returns the metrics of the newest runs in a directory.
-    pub(super) fn text(&self, directory: &Path) -> anyhow::Result<String> {
-        let mut runs = list(directory)?;
+    /// Returns the metrics of the newest of these runs, which come first.
+    pub(super) fn text(&self, mut runs: Vec<OldRun>) -> String {
         runs.truncate(RUNS_MAX);
         runs.retain(|run| refuse_links(&run.path).is_ok());
         let mut known = self.0.lock().expect("no thread panics while it adds");
@@ -62,7 +62,7 @@ impl Metrics {
             let _ = sums.read_on(&run.path.join("history.jsonl"));
         }
         let with_sums = runs.iter().map(|run| (run, &known[&run.path]));
-        Ok(format(&with_sums.collect::<Vec<_>>()))
+        format(&with_sums.collect::<Vec<_>>())
     }
 }
 
@@ -159,9 +159,9 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
     family("faultline_faults_total", "counter", "Faults that have ended.", faults.collect());
 
     let results = runs.iter().flat_map(|(run, _)| {
-        RESULTS.map(|result| {
-            let is_it = u8::from(run.result() == result);
-            (format!("{},result=\"{result}\"", of_run(run)), is_it.to_string())
+        State::ALL.map(|state| {
+            let is_it = u8::from(run.state == state);
+            (format!("{},result=\"{}\"", of_run(run), state.key()), is_it.to_string())
         })
     });
     let help = "1 for the run's result, 0 for the other results.";

@@ -28,7 +28,8 @@ pub enum Owner {
 }
 
 impl Owner {
-    pub(crate) fn log(self, directory: &Path) -> PathBuf {
+    /// Returns the path of its log, which it locks while it runs.
+    pub fn log(self, directory: &Path) -> PathBuf {
         directory.join(if self == Self::Campaign { "trials.jsonl" } else { "search.jsonl" })
     }
 

@@ -1,20 +1,22 @@
 //! The page of a run without a verdict: it goes on, or it failed.
 
 use checker::analysis::Judgement;
-use checker::input::InputLimits;
+use checker::input::{InputLimits, located};
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::sanitize::{self, html as escape};
 
 use super::run_data::RunData;
-use super::{charts, evidence, fingerprint, head, tables};
+use super::{charts, evidence, live, tables};
 use crate::old_runs::OldRun;
-
-/// Fetches the page again while the run goes on.
-const SCRIPT: &str = include_str!("script/live.js");
+use crate::state::State;
 
 /// Builds the page from what is recorded so far. Nothing is checked, because that would slow the
 /// run down.
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
+    let name = &run.info.workload;
+    if !located(&run.path.join("history.jsonl")).exists() {
+        return Ok(live::page(run.state, name, &without_history(run), ""));
+    }
     let run_data = RunData::read(&run.path, &(*limits).into())?;
     let history = &run_data.history;
     let mut verdict = Judgement::of_checks(Vec::new());
@@ -23,25 +25,22 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
     verdict.operations = history.counts();
     verdict.failures = history.failures();
     let run_verdict = sanitize::texts(&verdict);
-    let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
-    let (word, state, script) = if run.is_running() {
-        ("RUNNING", running(&run_data), format!("<script>{SCRIPT}</script>"))
-    } else {
-        ("ERROR", failed(run), String::new())
-    };
-    let name = escape(&run.info.workload);
-    let banner = format!(
-        "<header class=\"undecided\"><h1>{word} <span>{name}</span></h1><p>{state}</p><p>{}</p></header>\n",
-        evidence(&run_verdict)
-    );
-    Ok(head(&format!("{word}: {}", run.info.workload), &policy)
-        + &banner
-        + "<h2>So far</h2>\n"
+    let progress = if run.state == State::Running { running(&run_data) } else { failed(run) };
+    let about = format!("<p>{progress}</p><p>{}</p>", evidence(&run_verdict));
+    let body = "<h2>So far</h2>\n".to_string()
         + &charts::all(&run_data, &run_verdict)
         + &tables::operations(&run_data, &run_verdict)
         + &tables::failures(&run_data)
-        + &tables::faults(&run_verdict)
-        + &format!("</main>{script}</body></html>\n"))
+        + &tables::faults(&run_verdict);
+    Ok(live::page(run.state, name, &about, &body))
+}
+
+fn without_history(run: &OldRun) -> String {
+    if run.state == State::Running {
+        return "<p>The run is starting.</p>".into();
+    }
+    let command = escape(&run.info.command);
+    format!("<p>The run ended before it recorded anything. Again: <code>{command}</code></p>")
 }
 
 /// Gives a fault that has not ended the benefit of the doubt: its effect is recorded at its end.

@@ -3,6 +3,8 @@
 //! The test needs `chromium`, `node`, and `npm install playwright-core axe-core` in
 //! `target/browser`. Without them it is skipped, unless `FAULTLINE_REQUIRE_BROWSER` is set.
 
+mod served;
+
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;

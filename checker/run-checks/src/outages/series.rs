@@ -151,10 +151,8 @@ impl<'a> Operations<'a> {
         let Failure { invoked, ended, operation } = starts.min_by_key(|it| it.invoked)?;
 
         // A fault also fails the operations that are in flight when it begins.
-        let next = incidents.partition_point(|incident| incident.began <= invoked);
-        let is_in_incident = incidents[..next].last().is_some_and(|last| invoked < last.end());
-        let time = match incidents.get(next) {
-            Some(next) if !is_in_incident && next.began <= ended => next.began,
+        let time = match end_of_calm(incidents, invoked) {
+            Some(next) if next <= ended => next,
             _ => invoked,
         };
         Some(Beginning { time, operation, ended })
@@ -185,18 +183,23 @@ impl<'a> Operations<'a> {
             }
         }
         let series = &failed[failed.partition_point(|it| it.invoked < since)..];
-        series.iter().find(|failure| !self.may_be_redirect(failure, at)).copied()
+        series.iter().find(|failure| !self.may_be_redirect(failure, at, incidents)).copied()
     }
 
     /// Whether a failure may be that of a follower: its node served no such operation around that
-    /// time, and another node did before the outage.
-    fn may_be_redirect(&self, failure: &Failure<'a>, outage: u64) -> bool {
+    /// time, and another node did before the outage. If an incident began right after the failure,
+    /// no client may have reached that node in between, so an earlier success counts too.
+    fn may_be_redirect(&self, failure: &Failure<'a>, outage: u64, incidents: &[Incident]) -> bool {
         let Failure { invoked, ended, operation } = *failure;
         let kind = operation.kind();
         let around = invoked.saturating_sub(MOMENT)..ended.saturating_add(MOMENT);
         let own = self.served_by_node.get(&(kind, operation.node()));
         let of_all = &self.groups[&Group { kind, key: None }].served;
-        has_any(of_all, ended..outage.saturating_add(1))
+        let since = match end_of_calm(incidents, invoked) {
+            Some(next) if ended < next && next < around.end => next.saturating_sub(MOMENT),
+            _ => ended,
+        };
+        has_any(of_all, since..outage.saturating_add(1))
             && !own.is_some_and(|own| has_any(own, around))
     }
 
@@ -237,6 +240,13 @@ impl Outcomes<'_> {
             Some(start..end)
         })
     }
+}
+
+/// Returns when the next incident began, unless a time lies in one.
+fn end_of_calm(incidents: &[Incident], time: u64) -> Option<u64> {
+    let next = incidents.partition_point(|incident| incident.began <= time);
+    let is_in_incident = incidents[..next].last().is_some_and(|last| time < last.end());
+    if is_in_incident { None } else { Some(incidents.get(next)?.began) }
 }
 
 fn invoked_during<'a, 'b>(failures: &'b [Failure<'a>], time: &Range<u64>) -> &'b [Failure<'a>] {

@@ -123,6 +123,19 @@ fn failure_of_a_rare_key_in_an_earlier_incident_is_not_the_beginning() {
 }
 
 #[test]
+fn redirect_between_the_last_success_and_a_fault_is_not_the_beginning() {
+    let mut run = Run::default();
+    run.fault(20..100, None);
+    run.operations("write", "a", 0..18, None);
+    run.events.iter_mut().for_each(|event| event["node"] = "n1".into());
+    run.operations("write", "a", 0..100, Some("not the leader"));
+
+    let (outage, steps) = run.explain(20..100);
+    assert_eq!(outage.began / TICK, 20);
+    assert!(steps[0].contains("during f1 ("), "{steps:?}");
+}
+
+#[test]
 fn signature_has_what_healthy_nodes_repeat_only_during_outages() {
     let mut run = Run::default();
     run.fault(10..150, None);

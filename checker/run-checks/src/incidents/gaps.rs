@@ -10,9 +10,14 @@ use super::Incident;
 /// The longest gap of some operations in one incident.
 #[derive(Clone, Copy, Default)]
 struct Longest {
+    /// Until the next incident.
     length: Option<u64>,
     /// The same without the final reads, which include no writes.
     before_final_reads: Option<u64>,
+    /// Until the gap ended, however many incidents came before that.
+    whole: Option<u64>,
+    /// Whether no success ended that gap.
+    is_endless: bool,
 }
 
 /// Adds the gaps to incidents, given in order.
@@ -38,14 +43,15 @@ pub(super) fn add(
             incident.write_gap_ns = writes[number].length.max(all.before_final_reads);
         }
         if let Some(reads) = &of_reads {
-            incident.read_gap_ns = reads[number].length.max(all.length);
+            // An incident ends with a write, so reads may fail far beyond it.
+            incident.read_gap_ns = reads[number].whole.max(all.length);
+            incident.reads_never_resumed = reads[number].is_endless;
         }
     }
 }
 
 /// Returns the longest gap in each incident, or nothing if no client ever waited for these
-/// operations. A gap that begins in an incident counts until the next one: reads may return after
-/// writes.
+/// operations.
 fn longest(
     incidents: &[Incident],
     timeline: &Timeline<'_>,
@@ -66,11 +72,16 @@ fn longest(
         for &number in &overlapping {
             let began = incidents[number].began;
             let next = incidents.get(number + 1).map_or(u64::MAX, |next| next.began);
-            let whole = timeline.part(selection, gap, &(began..next));
+            let whole = timeline.part(selection, gap, &(began..u64::MAX));
+            let own = timeline.part(selection, gap, &(began..next));
             let early = timeline.part(selection, gap, &(began..next.min(final_reads)));
-            let Longest { length, before_final_reads } = &mut all[number];
-            *length = Some(whole.length()).max(*length);
-            *before_final_reads = Some(early.length()).max(*before_final_reads);
+            let longest = &mut all[number];
+            longest.length = Some(own.length()).max(longest.length);
+            longest.before_final_reads = Some(early.length()).max(longest.before_final_reads);
+            if Some(whole.length()) > longest.whole {
+                longest.whole = Some(whole.length());
+                longest.is_endless = gap.after.is_none();
+            }
         }
     });
     has_gap.then_some(all)

@@ -69,8 +69,11 @@ pub struct Incident {
     pub leader_after: Option<String>,
     /// The longest time without an acknowledged write, if the clients write.
     pub write_gap_ns: Option<u64>,
-    /// The same for reads.
+    /// The same for reads. They may stay away until after later incidents, and that time counts.
     pub read_gap_ns: Option<u64>,
+    /// Whether no read succeeded after that time.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub reads_never_resumed: bool,
     /// What it did to the user's own application, if the requests of that could be read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub application: Option<Impact>,

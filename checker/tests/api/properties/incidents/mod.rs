@@ -47,6 +47,17 @@ fn incident_lasts_until_writes_return_and_includes_the_faults_before_that() {
 }
 
 #[test]
+fn reads_that_stay_away_beyond_the_next_incident_count_until_they_return() {
+    let first_incident = |until: f64| {
+        let run = Run::new().kill("n1", 1.0..2.0).kill("n2", 10.0..11.0);
+        run.refusing("", "read", 1.0..until).check().incidents.remove(0)
+    };
+    let late = first_incident(15.0);
+    assert!(late.read_gap_ns > Some(13_000 * MS) && !late.reads_never_resumed, "{late:?}");
+    assert!(first_incident(60.0).reads_never_resumed);
+}
+
+#[test]
 fn neither_a_read_only_transaction_nor_the_text_of_an_error_is_a_recovery() {
     let mut run = never_recovering("write").kill("n1", 19.0..20.0);
     run.has_transactions = true;

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use serde_json::Value;
 
 pub use crate::escape::{describe_value, escaped, name, shortened, split_long, whole_value};
-use crate::history::{Client, Outcome, ValueId, Values, View};
+use crate::history::{Client, History, Outcome, ValueId, Values, View};
 
 /// The most characters that are shown of an error.
 const ERROR_CHARS_MAX: usize = 400;
@@ -22,6 +22,25 @@ pub fn counted(count: impl Display, noun: &str) -> String {
 /// Formats a time in seconds, to the millisecond.
 pub fn seconds(nanoseconds: u64) -> String {
     format!("{:.3} s", nanoseconds as f64 / 1e9)
+}
+
+/// Says when an event happened: `3.120 s`, or `line 5` in a history without times.
+pub fn describe_moment(history: &History, event: usize) -> String {
+    if history.has_times() {
+        seconds(history.time(event))
+    } else {
+        format!("line {}", history.line(event))
+    }
+}
+
+/// Says when an operation was invoked.
+pub fn describe_begin(operation: View<'_>) -> String {
+    describe_moment(operation.history, operation.invoked())
+}
+
+/// Says when an operation completed, or when it was invoked if its outcome is unknown.
+pub fn describe_end(operation: View<'_>) -> String {
+    describe_moment(operation.history, operation.completed().unwrap_or_else(|| operation.invoked()))
 }
 
 /// Formats an error, which the harness has shortened already.
@@ -124,9 +143,9 @@ pub fn describe_interval(operation: View<'_>) -> String {
     if operation.is_initial() {
         return "before the history began".into();
     }
-    let begin = seconds(operation.invoked_time());
-    match operation.completed_time() {
-        Some(end) => format!("from {begin} to {}", seconds(end)),
+    let begin = describe_begin(operation);
+    match operation.completed() {
+        Some(_) => format!("from {begin} to {}", describe_end(operation)),
         None => format!("from {begin} on, outcome unknown"),
     }
 }

@@ -204,7 +204,7 @@ impl std::fmt::Display for Entry<'_> {
         if !nodes.is_empty() {
             add(format!("on {}", Vec::from_iter(nodes.iter().cloned()).join(", ")));
         }
-        match from.map(tenths).zip(to.map(tenths)) {
+        match from.map(tenths).zip(to.map(tenths)).filter(|_| self.proof.has_times()) {
             Some((from, to)) if from == to => add(format!("at {from}")),
             Some((from, to)) => add(format!("from {from} to {to}")),
             None => {}

@@ -6,7 +6,7 @@ use checker_base::history::{History, Object, Outcome, View};
 use checker_base::models::Model;
 use checker_base::report::{Fingerprint, OperationReport, Violation};
 use checker_base::text::{
-    describe_operation, describe_process, describe_value, object_name, seconds,
+    describe_moment, describe_operation, describe_process, describe_value, object_name,
 };
 
 /// More operations or values than this do not help a reader.
@@ -57,16 +57,16 @@ impl Argument {
         let listed: Vec<_> = self.listed().iter().map(|at| history.view(*at as usize)).collect();
 
         // A culprit with unknown outcome has no completion, so the last listed one dates it.
-        let ends = listed.iter().filter_map(View::completed_time);
-        let time = culprit.completed_time().or_else(|| ends.max());
-        let time = time.unwrap_or_else(|| culprit.invoked_time());
+        let ends = listed.iter().filter_map(View::completed);
+        let end = culprit.completed().or_else(|| ends.max()).unwrap_or_else(|| culprit.invoked());
+        let at = describe_moment(history, end);
         let object = object_name(culprit, noun(model));
         Violation::new(
             self.fingerprint(history, model),
-            format!("{object}: {} at {}: {}", self.kind, seconds(time), claim(culprit)),
+            format!("{object}: {} at {at}: {}", self.kind, claim(culprit)),
             self.steps,
         )
-        .at(time)
+        .at(history.time(end))
         .on_key(culprit.key().map(Cow::into_owned))
         .with_operations(listed.into_iter().map(OperationReport::of).collect())
     }

@@ -3,7 +3,8 @@
 
 use checker_base::history::{History, Object, Outcome, View};
 use checker_base::text::{
-    counted, describe, describe_interval, describe_operation, describe_process, seconds,
+    counted, describe, describe_begin, describe_end, describe_interval, describe_moment,
+    describe_operation, describe_process,
 };
 
 use super::argument::{Argument, SHOWN_MAX, views};
@@ -75,19 +76,18 @@ impl Explainer<'_> {
         let process = describe_process(holder);
         let acquire = describe_operation(holder);
         let interval = describe_interval(holder);
-        let since = holder.completed_time().unwrap_or_else(|| holder.invoked_time());
+        let since = describe_end(holder);
         let has_completed = holder.completed().is_some_and(|end| end < self.culprit.invoked());
         let held = if has_completed {
             format!(
-                "{process} had held the lock since {} at the latest: {acquire}, {interval}.",
-                seconds(since)
+                "{process} had held the lock since {since} at the latest: {acquire}, {interval}."
             )
         } else {
             format!("{process} acquired the lock at the same time: {acquire}, {interval}.")
         };
         let released = match self.next_release(holder) {
             Some(release) => {
-                let begin = seconds(release.invoked_time());
+                let begin = describe_begin(release);
                 format!("{process} began to release it only at {begin}.")
             }
             None => format!("{process} never released it."),
@@ -136,13 +136,13 @@ impl Explainer<'_> {
     /// Explains that an operation succeeded too often for the number of its counterparts between.
     fn too_many(&self, f: &str, counterpart: &str) -> Vec<String> {
         let successes = || self.others.iter().chain([&self.culprit]).filter(|view| view.f() == f);
-        let begin = successes().map(View::invoked_time).min().unwrap_or(0);
-        let end = successes().filter_map(View::completed_time).max().unwrap_or(0);
+        let begin = successes().map(View::invoked).min().unwrap_or(0);
+        let end = successes().filter_map(View::completed).max().unwrap_or(0);
         let between = self.others.iter().filter(|view| view.f() == counterpart).count();
         let mut steps = vec![format!(
             "From {} to {} {} succeeded, but at most {} can have taken effect between them.",
-            seconds(begin),
-            seconds(end),
+            describe_moment(self.history, begin),
+            describe_moment(self.history, end),
             counted(successes().count(), f),
             counted(between, counterpart),
         )];

@@ -7,7 +7,7 @@ use checker_base::history::{History, Outcome, ValueId, View};
 use checker_base::models::Model;
 use checker_base::proof::{Dependency, Edge};
 use checker_base::report::{Fingerprint, OperationReport, Violation, fingerprint};
-use checker_base::text::{describe_client, describe_interval, seconds};
+use checker_base::text::{describe_begin, describe_client, describe_end, describe_interval};
 use checker_base::verdict::DependencyReport;
 
 use super::anomaly::{Anomaly, Order};
@@ -243,8 +243,8 @@ impl Explanation<'_> {
                 format!("{} did T{from} before T{to}", self.view(edge.from).client())
             }
             Dependency::RealTime => {
-                let over = self.view(edge.from).completed_time().map(seconds).unwrap_or_default();
-                let began = seconds(self.view(edge.to).invoked_time());
+                let over = describe_end(self.view(edge.from));
+                let began = describe_begin(self.view(edge.to));
                 format!("T{from} completed at {over}, and T{to} began only at {began}")
             }
         }

@@ -317,6 +317,11 @@ impl History {
         self.times.get(event)
     }
 
+    /// Whether its events have times. Without them, all are at 0, and only their order is known.
+    pub fn has_times(&self) -> bool {
+        self.events().checked_sub(1).is_none_or(|last| self.time(last) > 0)
+    }
+
     /// Returns the times of all events, for checks that look up most of them.
     #[doc(hidden)]
     pub fn times(&self) -> Vec<u64> {
@@ -362,7 +367,7 @@ impl History {
 /// An operation with its names and times.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    pub(super) history: &'a History,
+    pub(crate) history: &'a History,
     operation: &'a Operation,
 }
 

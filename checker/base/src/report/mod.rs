@@ -247,6 +247,13 @@ impl Violation {
         Self { outage: outage.into(), ..self }
     }
 
+    /// Whether its times say anything. In a history without times, all are 0.
+    pub fn has_times(&self) -> bool {
+        let has_timed_operation =
+            self.operations.iter().any(|it| it.invoked > 0 || it.completed > Some(0));
+        self.time > Some(0) || has_timed_operation
+    }
+
     /// Returns the time at which to look for its cause: the beginning of an outage, or else when it
     /// became certain.
     pub fn moment(&self) -> Option<u64> {

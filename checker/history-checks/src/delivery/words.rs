@@ -3,7 +3,9 @@
 use checker_base::history::{ValueId, View};
 use checker_base::report::findings::{at_key, violation};
 use checker_base::report::{Violation, fingerprint};
-use checker_base::text::{describe_interval, describe_process, describe_value, seconds};
+use checker_base::text::{
+    describe_begin, describe_interval, describe_process, describe_value, seconds,
+};
 
 use super::copies::Copies;
 use super::drain::{Drain, Looks};
@@ -60,8 +62,8 @@ impl<'a> Copies<'a> {
         let late = self.receive(delivery);
         let empty = format!(
             "No client got it, although the consumers found the queue empty from {} to {}.",
-            seconds(self.traffic.view(looks.first).invoked_time()),
-            seconds(last.invoked_time())
+            describe_begin(self.traffic.view(looks.first)),
+            describe_begin(last)
         );
         let closed = format!("Only after they were closed, {}", received(late, &words));
         let steps = vec![published(publish, &words), empty, closed];

@@ -22,7 +22,7 @@ use checker_base::history::{History, Outcome, View};
 use checker_base::report::findings::{Findings, evidence};
 use checker_base::report::{CheckReport, Fingerprint, Violation};
 use checker_base::text::{
-    counted, describe_interval, describe_operation, describe_process, seconds,
+    counted, describe_end, describe_interval, describe_operation, describe_process,
 };
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::json;
@@ -354,7 +354,7 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
             versions.key_name(last.key).is_some(),
             &key,
         ),
-        format!("{key}: {name} broken at {}: no order of the writes fits", seconds(end)),
+        format!("{key}: {name} broken at {}: no order of the writes fits", describe_end(now)),
         sentences,
     )
     .at(end)
@@ -393,7 +393,7 @@ fn broken<'a>(
         format!(
             "{key}: {} broken at {}: {} {did}",
             guarantee.name(),
-            seconds(end),
+            describe_end(now),
             describe_process(now)
         ),
         vec![

@@ -3,7 +3,9 @@
 use checker_base::history::View;
 use checker_base::report::findings::violation;
 use checker_base::report::{Violation, fingerprint};
-use checker_base::text::{describe_interval, describe_process, process_in_fingerprint, seconds};
+use checker_base::text::{
+    describe_begin, describe_interval, describe_moment, describe_process, process_in_fingerprint,
+};
 use checker_timeline::last_reads::{reader_in_fingerprint, reader_name};
 
 use super::{Element, NEVER, NONE, Set};
@@ -81,8 +83,8 @@ impl<'a> Set<'a> {
 
     /// `known at 1.200 s, missing in a read that began at 3.400 s`.
     fn describe_gap(&self, element: &Element, lacking: View<'_>) -> String {
-        let known = seconds(self.history.time(self.known(element) as usize));
-        let absent = seconds(lacking.invoked_time());
+        let known = describe_moment(self.history, self.known(element) as usize);
+        let absent = describe_begin(lacking);
         format!("known at {known}, missing in a read that began at {absent}")
     }
 

@@ -1,7 +1,7 @@
 //! Explains why one version is older than another.
 
 use checker_base::history::View;
-use checker_base::text::{describe_process, describe_value, seconds};
+use checker_base::text::{describe_begin, describe_end, describe_process, describe_value};
 
 use super::{Access, Kind, NONE, Order, Versions};
 
@@ -66,7 +66,7 @@ impl<'a> Versions<'a> {
         let first = written(older);
         let then = self.view(written(newer).writer);
         let writer = describe_process(then);
-        let begun = seconds(then.invoked_time());
+        let begun = describe_begin(then);
         if first.writer == NONE {
             let step =
                 format!("{a} is from before the first write; {writer} wrote {b} from {begun} on.");
@@ -75,7 +75,7 @@ impl<'a> Versions<'a> {
 
         let wrote = self.view(first.writer);
         let proof = self.view(first.proof);
-        let end = seconds(proof.completed_time().unwrap_or_else(|| proof.invoked_time()));
+        let end = describe_end(proof);
         let step = format!(
             "{a}, written by {}, had taken effect by {end}; {writer} began to write {b} only after that, at {begun}.",
             describe_process(wrote)

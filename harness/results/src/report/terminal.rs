@@ -200,27 +200,32 @@ pub(super) fn proof(violation: &Violation, screen: &Screen) -> String {
     }
     if let Some(first) = violation.operations.first() {
         let noun = first.client().noun();
-        let mut header = vec!["  invoked", "completed", noun, "node", "operation", "outcome"];
+        let mut header =
+            if violation.has_times() { vec!["  invoked", "completed"] } else { vec![""] };
+        header.extend([noun, "node", "operation", "outcome"]);
         header.extend(first.line().map(|_| "line"));
         let mut table = table(&header, screen);
-        table.add_rows(violation.operations.iter().map(operation_cells));
+        table.add_rows(violation.operations.iter().map(|it| operation_cells(it, violation)));
         let _ = writeln!(text, "{}", table.trim_fmt());
     }
     text
 }
 
 /// Formats an operation of a proof as a row. Only one of a history file has a line.
-fn operation_cells(operation: &OperationReport) -> Vec<String> {
+fn operation_cells(operation: &OperationReport, violation: &Violation) -> Vec<String> {
     let completed =
         operation.completed.map_or_else(|| "…".to_string(), |end| format!("{} s", seconds(end)));
-    let mut cells = vec![
-        format!("  {} s", seconds(operation.invoked)),
-        completed,
+    let mut cells = if violation.has_times() {
+        vec![format!("  {} s", seconds(operation.invoked)), completed]
+    } else {
+        vec![String::new()] // It indents the row.
+    };
+    cells.extend([
         operation.client().id(),
         operation.node.clone().unwrap_or_default(),
         operation.operation.clone(),
         operation.outcome.clone(),
-    ];
+    ]);
     cells.extend(operation.line().map(|line| line.to_string()));
     cells
 }

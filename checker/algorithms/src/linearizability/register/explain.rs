@@ -7,7 +7,8 @@
 use checker_base::history::{History, Outcome, ValueId, View};
 use checker_base::report::STALE_READ;
 use checker_base::text::{
-    describe, describe_interval, describe_operation, describe_process, describe_value, seconds,
+    describe, describe_begin, describe_interval, describe_operation, describe_process,
+    describe_value,
 };
 
 use super::super::argument::{Argument, IMPOSSIBLE, SHOWN_MAX, place_of};
@@ -176,7 +177,7 @@ impl<'a> Explainer<'a> {
         steps.push(format!(
             "That had completed before the {} began at {}.",
             self.culprit.f(),
-            seconds(self.culprit.invoked_time())
+            describe_begin(self.culprit)
         ));
 
         let hint = self.is_missing_since(later).then(|| {

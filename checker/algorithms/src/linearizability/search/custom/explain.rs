@@ -4,7 +4,7 @@ use checker_base::history::{self, Exchange, Exchanges, History, Outcome, ValueId
 use checker_base::report::{Fingerprint, OperationReport, Violation};
 use checker_base::specification::Specification;
 use checker_base::text::{
-    describe_interval, describe_process, describe_value, name, object_name, seconds,
+    describe_end, describe_interval, describe_process, describe_value, name, object_name,
 };
 
 use super::super::explain::possible_states;
@@ -67,7 +67,7 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     let process = describe_process(accused);
     let end = accused.completed_time().unwrap_or_else(|| accused.invoked_time());
     let outcome = if accused.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
-    let at = seconds(end);
+    let at = describe_end(accused);
     let object = object_name(accused, &object);
     Violation::new(
         Fingerprint::of_object("impossible result", accused.key().is_some(), &object),

@@ -1,6 +1,7 @@
 //! Says what a run has tested and what it has left open, so that nobody reads more into a pass.
 
 use checker::analysis::{Class, Judgement};
+use checker::run_checks::{availability, progress};
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
 use faultline_base::run_directory::RunInfo;
@@ -63,6 +64,10 @@ fn open(info: &RunInfo, verdict: &Judgement) -> Vec<String> {
     if !untested.is_empty() {
         open.push(format!("no {}", untested.join(", no ")));
     }
+    // The details of `availability` say why.
+    if verdict.check(availability::NAME).is_some() && verdict.check(progress::NAME).is_none() {
+        open.push(format!("{} was not checked", progress::NAME));
+    }
     open
 }
 
@@ -81,5 +86,14 @@ mod tests {
         assert_eq!(lines[0].1, "raft, 2 simulated nodes; register: linearizable");
         assert!(lines[1].1.starts_with("no crash, no pause,"), "{lines:?}");
         assert!(scope(Some(&info), &run_verdict(Verdict::Invalid)).is_empty());
+    }
+
+    #[test]
+    fn pass_says_that_progress_was_not_checked() {
+        let mut pass = run_verdict(Verdict::Valid);
+        pass.checks[0].name = availability::NAME.into();
+        assert_eq!(open(&info(), &pass).last().unwrap(), "progress was not checked");
+        pass.checks[1].name = progress::NAME.into();
+        assert!(!open(&info(), &pass).concat().contains("progress"));
     }
 }

@@ -112,7 +112,10 @@ pub(super) fn of_violation(Entry { check, proof, .. }: &Entry<'_>) -> Vec<Line> 
             seconds(it.invoked)
         );
         let time = it.completed.unwrap_or(it.invoked);
-        line(Origin::Violation, time, "client", it.node.as_deref(), &text)
+        // The successes around an outage only show when it began and ended.
+        let is_harmless = proof.outage.is_some() && it.outcome == "ok";
+        let origin = if is_harmless { Origin::Event } else { Origin::Violation };
+        line(origin, time, "client", it.node.as_deref(), &text)
     });
     let summary = format!("{check}: {}", proof.summary);
     let time = proof.moment();

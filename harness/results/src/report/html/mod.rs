@@ -4,6 +4,7 @@
 //! adds a timeline that can be zoomed and searched. A Content-Security-Policy permits this script
 //! and this style alone.
 
+mod axis;
 mod bent_time;
 mod campaign;
 mod charts;
@@ -58,11 +59,13 @@ const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = concat!(
     "\"use strict\";(()=>{\n",
     include_str!("script/data.js"),
+    include_str!("script/search.js"),
     include_str!("script/view.js"),
     include_str!("script/charts.js"),
     include_str!("script/operations.js"),
     include_str!("script/messages.js"),
     include_str!("script/logs.js"),
+    include_str!("script/selection.js"),
     include_str!("script/page.js"),
     "})();\n"
 );
@@ -112,9 +115,7 @@ pub(super) fn page(
     page += &tables::incidents(&story, run_verdict.verdict);
     page += &violation::sections(&run_data, run_verdict, &story, &quotes);
     page += &kinds::section(&run_data, run_verdict);
-    page += "<h2>What happened</h2>\n";
-    page += include_str!("script/timeline.html");
-    page += &format!("<section id=\"static\">{}</section>\n", charts::all(&run_data, run_verdict));
+    page += &timeline(&run_data, run_verdict);
     page += &memory::section(&run_data, run_verdict);
     page += &tables::operations(&run_data, run_verdict);
     page += &tables::failures(&run_data);
@@ -219,6 +220,20 @@ fn evidence(run_verdict: &Judgement) -> String {
         count => format!(" {effective} of {count} faults had an effect."),
     };
     format!("{ok} of {all} operations succeeded.{faults}")
+}
+
+/// Formats the timeline, and the static charts that a reader without script sees in its place.
+fn timeline(run_data: &RunData, run_verdict: &Judgement) -> String {
+    let mut html = "<h2>What happened</h2>\n".to_string();
+    let mut charts = String::new();
+    match run_data.axis.noun() {
+        Some(noun) => {
+            html += &format!("<p>The history has no times, only the order of its {noun}s.</p>\n");
+        }
+        None => charts = charts::all(run_data, run_verdict),
+    }
+    html + include_str!("script/timeline.html")
+        + &format!("<section id=\"static\">{charts}</section>\n")
 }
 
 /// Shows the workload and the system file of a run, with their secrets masked.

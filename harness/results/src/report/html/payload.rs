@@ -50,6 +50,7 @@ pub(super) fn payload(run_data: &RunData, run_verdict: &Judgement, quotes: &Quot
         run_verdict.incidents.iter().map(|it| [it.began / tick, it.end().min(run_data.end) / tick]);
     let header = json!({
         "tick": tick,
+        "counts": run_data.axis.noun(),
         "end": run_data.end / tick,
         "first": shown.start,
         "all": run_data.operations.len(),
@@ -300,14 +301,14 @@ fn violations(run_data: &RunData, run_verdict: &Judgement, tick: u64) -> Vec<Val
     let shown = of_checks.map(|(check, violation)| {
         // Without operations, a violation has only one moment of its outage.
         let is_outage = Class::of(check) == Class::Outage && violation.operations.is_empty();
-        let outage = match (&violation.outage, violation.time) {
+        let outage = match (&violation.outage, run_data.time_of(violation)) {
             (Some(outage), _) => Some([outage.began, outage.time.end]),
             (None, Some(time)) if is_outage => run_data.outage_at(time),
             _ => None,
         };
         json!({
             "check": check.name, "summary": violation.summary,
-            "time": violation.moment().map(|time| time / tick),
+            "time": run_data.moment_of(violation).map(|time| time / tick),
             "operations": places(run_data, violation),
             "outage": outage.map(|period| period.map(|time| time / tick)),
         })
@@ -318,7 +319,7 @@ fn violations(run_data: &RunData, run_verdict: &Judgement, tick: u64) -> Vec<Val
 /// Returns the operations of a violation as places in the history.
 fn places(run_data: &RunData, violation: &Violation) -> Vec<usize> {
     let operations = violation.operations.iter();
-    operations.filter_map(|reported| run_data.find(reported.process, reported.invoked)).collect()
+    operations.filter_map(|reported| run_data.find(reported)).collect()
 }
 
 /// Numbers texts from 1. Number 0 means that there is none.

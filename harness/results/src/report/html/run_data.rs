@@ -1,14 +1,18 @@
 //! What the page shows of a run directory or a bare history.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 
 use anyhow::Context;
 use checker::history::{History, NEVER, Outcome, ReadOptions};
+use checker::report::{OperationReport, Violation};
 use checker::run_checks::durable_copies::CopiesOverTime;
+use checker::text::describe_operation;
 use checker::trace::{self, Trace};
 use faultline_base::run_directory::memory::{self, MemorySample};
 
+use super::axis::Axis;
 use super::messages::Message;
 use super::roles::{self, Lane};
 
@@ -16,6 +20,8 @@ use super::roles::{self, Lane};
 #[derive(Debug, Default)]
 pub(super) struct RunData {
     pub(super) history: History,
+    /// The unit of the moments in `operations`, and of `end`.
+    pub(super) axis: Axis,
     /// When each operation of the history began and ended, in the same order.
     pub(super) operations: Vec<Point>,
     pub(super) traces: Vec<Trace>,
@@ -27,7 +33,7 @@ pub(super) struct RunData {
     pub(super) copies: CopiesOverTime,
     /// What each node was over time.
     pub(super) lanes: Vec<Lane>,
-    /// The last moment of the history, in nanoseconds.
+    /// The last moment of the history.
     pub(super) end: u64,
 }
 
@@ -74,10 +80,11 @@ impl RunData {
             .filter(|event| event.f == "phase")
             .filter_map(|event| Some((event.value["phase"].as_str()?.to_string(), event.time)))
             .collect();
+        let axis = Axis::of(&history);
         let point = |(operation, end): (&checker::history::Operation, u32)| Point {
             outcome: operation.outcome,
-            invoked: history.time(operation.invoked as usize),
-            ended: if end == NEVER { None } else { Some(history.time(end as usize)) },
+            invoked: axis.moment(&history, operation.invoked as usize),
+            ended: if end == NEVER { None } else { Some(axis.moment(&history, end as usize)) },
         };
         let operations: Vec<_> =
             history.operations().iter().zip(history.ends()).map(point).collect();
@@ -88,7 +95,7 @@ impl RunData {
             traces => roles::traced(traces, &history, end),
         };
         let copies = CopiesOverTime::of(&history);
-        Self { history, operations, traces, phases, copies, lanes, end, ..Self::default() }
+        Self { history, axis, operations, traces, phases, copies, lanes, end, ..Self::default() }
     }
 
     /// Returns the longest period around a time in which a kind of operation was tried, and never
@@ -117,12 +124,45 @@ impl RunData {
         outages.max_by_key(|[from, to]| to - from)
     }
 
-    /// Finds an operation by its process and the time of its invocation.
-    pub(super) fn find(&self, process: u64, invoked: u64) -> Option<usize> {
-        let first = self.operations.partition_point(|operation| operation.invoked < invoked);
-        let same_time = self.operations[first..].iter().take_while(|o| o.invoked == invoked);
-        let mut places = first..first + same_time.count();
-        places.find(|place| u64::from(self.history.operations()[*place].process) == process)
+    /// Finds an operation of a proof, unless several fit what the proof says of it.
+    pub(super) fn find(&self, reported: &OperationReport) -> Option<usize> {
+        let candidates = match self.axis {
+            Axis::Time => self.invoked_at(reported.invoked),
+            Axis::Lines => self.invoked_at(reported.line()? as u64),
+            Axis::Events => 0..self.operations.len(),
+        };
+        let mut places = Vec::from_iter(candidates.filter(|place| {
+            let view = self.history.view(*place);
+            view.process() == reported.process && reported.line().is_none_or(|it| it == view.line())
+        }));
+        if places.len() > 1 {
+            places.retain(|it| describe_operation(self.history.view(*it)) == reported.operation);
+        }
+        if let [only] = places[..] { Some(only) } else { None }
+    }
+
+    /// Returns where an operation of a proof begins on the axis, and where it completes.
+    pub(super) fn interval(&self, reported: &OperationReport) -> Option<(u64, Option<u64>)> {
+        if self.axis == Axis::Time {
+            return Some((reported.invoked, reported.completed));
+        }
+        let point = self.operations[self.find(reported)?];
+        Some((point.invoked, reported.completed.and(point.ended)))
+    }
+
+    /// Returns when a violation became certain, unless the history has no times.
+    pub(super) fn time_of(&self, violation: &Violation) -> Option<u64> {
+        violation.time.filter(|_| self.axis == Axis::Time)
+    }
+
+    /// Returns the time at which to look for its cause, unless the history has no times.
+    pub(super) fn moment_of(&self, violation: &Violation) -> Option<u64> {
+        violation.moment().filter(|_| self.axis == Axis::Time)
+    }
+
+    fn invoked_at(&self, moment: u64) -> Range<usize> {
+        let first = self.operations.partition_point(|operation| operation.invoked < moment);
+        first..self.operations.partition_point(|operation| operation.invoked <= moment)
     }
 }
 

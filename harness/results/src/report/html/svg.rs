@@ -14,6 +14,7 @@ use super::run_data::RunData;
 pub(super) const TOP: f64 = 34.0;
 /// The least distance between two labels, in percent of the width.
 const LABEL_GAP: f64 = 4.0;
+const LABEL_HEIGHT: f64 = 16.0;
 
 /// Maps times (nanoseconds) to places, in percent of the width.
 #[derive(Clone, Copy, Debug)]
@@ -123,17 +124,18 @@ fn bands(run_verdict: &Judgement, scale: &TimeScale, end: u64, bottom: f64) -> S
             escape(&title)
         );
         if labels.last().is_none_or(|(last, _)| from - last >= LABEL_GAP) {
-            labels.push((from, escape(&fault.action)));
+            labels.push((from, escape(&format!("{} {}", fault.id, fault.action))));
         }
     }
-    // Each name has a box of its own, which cuts it off before the next.
-    let ends = labels.iter().skip(1).map(|(next, _)| next - 0.5).chain([100.0]);
+    // Each name has a box that ends at the next. Only HTML can shorten a text to fit its box.
+    let ends = labels.iter().skip(1).map(|(next, _)| *next).chain([100.0]);
     for ((from, name), to) in labels.iter().zip(ends) {
         let width = to - from;
-        let y = TOP - 4.0;
+        let y = TOP - LABEL_HEIGHT;
         let _ = write!(
             svg,
-            "<svg x=\"{from:.2}%\" width=\"{width:.2}%\"><text class=\"small\" y=\"{y}\">{name}</text></svg>"
+            "<foreignObject x=\"{from:.2}%\" y=\"{y}\" width=\"{width:.2}%\" height=\"{LABEL_HEIGHT}\">\
+             <div class=\"fault-name\" title=\"{name}\">{name}</div></foreignObject>"
         );
     }
     svg

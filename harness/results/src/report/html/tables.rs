@@ -9,6 +9,7 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
 
 use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span, word};
+use super::axis::Axis;
 use super::class;
 use super::run_data::RunData;
 use crate::story::{IncidentRow, Story, gap};
@@ -40,7 +41,9 @@ pub(super) fn incidents(story: &Story<'_>, verdict: Verdict) -> String {
         let is_harmless = verdict == Verdict::Valid && !row.incident.degraded;
         let class = if is_harmless { "remark harmless" } else { "remark" };
         let remarks = format!("<b class=\"{class}\">{remarks}</b>");
-        vec![number, at, faults, leader, writes, gap(row.incident.read_gap_ns), remarks]
+        let has_resumed = !row.incident.reads_never_resumed;
+        let reads = if has_resumed { gap(row.incident.read_gap_ns) } else { "to the end".into() };
+        vec![number, at, faults, leader, writes, reads, remarks]
     };
     let [.., outage, _] = story.header();
     let outage = format!("#{outage}");
@@ -121,6 +124,10 @@ pub(super) fn operations(run_data: &RunData, run_verdict: &Judgement) -> String 
     }
     let header =
         ["operation", "#ok", "#failed", "#unknown", "#p50", "#p90", "#p99", "#p99.9", "#slowest"];
+    if run_data.axis != Axis::Time {
+        // A table has only the columns that its header names.
+        return format!("<h2>Operations</h2>\n{}", table(&header[..4], &rows));
+    }
     format!(
         "<h2>Operations</h2>\n<p class=\"legend\">Latencies of those that succeeded.</p>{}",
         table(&header, &rows)

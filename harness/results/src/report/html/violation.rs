@@ -10,6 +10,7 @@ use faultline_base::sanitize::html as escape;
 
 use super::super::explanation::{Part, parts};
 use super::super::seconds;
+use super::axis::Axis;
 use super::bent_time::BentTime;
 use super::quotes::Quotes;
 use super::run_data::RunData;
@@ -82,7 +83,7 @@ fn section(
     let moment = if violation.operations.is_empty() { violation.moment() } else { None };
     let logs = moment.map_or_else(String::new, |time| logs::differences(&run_data.traces, time));
     let lines = entry.map(|entry| quotes.leading_to(entry)).unwrap_or_default();
-    let situation = violation.moment().map_or_else(Default::default, |time| {
+    let situation = run_data.moment_of(violation).map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
         // Name the faults since the first of its operations, and at least of the last second.
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
@@ -129,8 +130,11 @@ fn timeline(run_data: &RunData, violation: &Violation) -> String {
     if operations.is_empty() {
         return String::new();
     }
-    let times = operations.iter().flat_map(|o| [Some(o.invoked), o.completed]);
-    let time = BentTime::new(times.chain([violation.time]).flatten());
+    let intervals = operations.iter().filter_map(|operation| run_data.interval(operation));
+    let times = intervals.flat_map(|(invoked, completed)| [Some(invoked), completed]);
+    // The red line of an outage is at its beginning, as on the timeline.
+    let moment = run_data.moment_of(violation);
+    let time = BentTime::new(times.chain([moment]).flatten());
     let mut guides = String::new();
     for x in time.places() {
         let _ = write!(
@@ -138,7 +142,7 @@ fn timeline(run_data: &RunData, violation: &Violation) -> String {
             "<line class=\"axis\" x1=\"{x:.2}%\" y1=\"0\" x2=\"{x:.2}%\" y2=\"100%\"/>"
         );
     }
-    if let Some(moment) = violation.time {
+    if let Some(moment) = moment {
         let x = time.x(moment);
         let _ = write!(
             guides,
@@ -146,9 +150,12 @@ fn timeline(run_data: &RunData, violation: &Violation) -> String {
         );
     }
     let rows: String = operations.iter().map(|o| row(run_data, violation, o, &time)).collect();
+    let (remark, lengths) = match run_data.axis {
+        Axis::Time => ("idle time is compressed", lengths(&time)),
+        Axis::Lines | Axis::Events => ("in the order of the history", String::new()),
+    };
     format!(
-        "<h4>Operations involved (idle time is compressed)</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{}</div>",
-        lengths(&time)
+        "<h4>Operations involved ({remark})</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{lengths}</div>"
     )
 }
 
@@ -176,26 +183,28 @@ fn row(
     time: &BentTime,
 ) -> String {
     let who = escape(&operation.describe_process());
-    let who = match run_data.find(operation.process, operation.invoked) {
+    let who = match run_data.find(operation) {
         Some(place) => format!("<a href=\"#op={place}\">{who}</a>"),
         None => who,
     };
-    let from = time.x(operation.invoked);
+    let what = escape(&operation.operation);
     let outcome = escape(&operation.outcome);
-    let to = operation.completed.map_or(100.0, |end| time.x(end));
-    let when = match operation.completed {
-        Some(end) => format!("{} to {} s", seconds(operation.invoked), seconds(end)),
-        None => format!("from {} s on", seconds(operation.invoked)),
+    let Some((invoked, completed)) = run_data.interval(operation) else {
+        return format!("<p>{who}: <code>{what}</code> <span>{outcome}</span></p>\n");
     };
-    // The history was valid until this response. In a cycle, no single operation is wrong.
+    let from = time.x(invoked);
+    let to = completed.map_or(100.0, |end| time.x(end));
+    let when = run_data.axis.interval(invoked, completed);
+    // The history was valid until this response. In a cycle or an outage, no single operation is
+    // wrong.
     let is_wrong = violation.cycle.is_empty()
-        && operation.completed.is_some()
-        && operation.completed == violation.time;
+        && violation.outage.is_none()
+        && completed.is_some()
+        && completed == run_data.time_of(violation);
     let class = if is_wrong { "wrong" } else { &outcome };
     let mark = if is_wrong { " <b>← shows the violation</b>" } else { "" };
     format!(
-        "<p>{who}: <code>{}</code> <span>{when}, {outcome}</span>{mark}</p><svg width=\"100%\" height=\"{BAR}\" aria-hidden=\"true\"><rect class=\"bar {class}\" x=\"{from:.2}%\" width=\"{:.2}%\" height=\"{BAR}\" rx=\"2\"/></svg>\n",
-        escape(&operation.operation),
+        "<p>{who}: <code>{what}</code> <span>{when}, {outcome}</span>{mark}</p><svg width=\"100%\" height=\"{BAR}\" aria-hidden=\"true\"><rect class=\"bar {class}\" x=\"{from:.2}%\" width=\"{:.2}%\" height=\"{BAR}\" rx=\"2\"/></svg>\n",
         (to - from).max(0.5),
     )
 }

@@ -22,6 +22,7 @@ async function unpack(text) {
       at += rows * width;
     }
   }
+  recording.end ||= 1; // An axis needs a length, even if nothing happened.
   sum(recording.operations.invoked);
   sum(recording.messages.time);
   recording.operations.ended = ends(recording);
@@ -86,43 +87,4 @@ function valueOf({ operations, names }, i) {
   const value = operations.value[i];
   if (value === 0) return "";
   return value < FIRST_TEXT ? String(value - 1) : (names.value[value - FIRST_TEXT - 1] ?? "…");
-}
-
-/**
- * Marks the operations that a search leaves out. Every word must occur in the operation: in its
- * name, key, node, outcome, error or value. `p4` is process or client 4, and any other client has
- * its name. Returns null if all are shown.
- */
-function leftOut({ operations, names }, search) {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
-  if (words.length === 0) return null;
-  const hidden = new Uint8Array(operations.rows);
-  for (const word of words) {
-    const hits = (list) => [false, ...list.map((name) => name.toLowerCase().includes(word))];
-    const [f, node, key, error] = ["f", "node", "key", "error"].map((name) => hits(names[name]));
-    const values = hits(names.value);
-    const outcome = OUTCOMES.map((name) => name === word);
-    const number = /^\d+$/.test(word) ? Number(word) + 1 : -1;
-    const isByClient = matchesClient({ operations, names }, word);
-    for (let i = 0; i < hidden.length; i++) {
-      const value = operations.value[i];
-      const isHit =
-        f[operations.f[i]] || key[operations.key[i]] || node[operations.node[i]] ||
-        error[operations.error[i]] || outcome[operations.outcome[i]] || value === number ||
-        isByClient(i) || (value >= FIRST_TEXT && values[value - FIRST_TEXT]);
-      if (!isHit) hidden[i] = 1;
-    }
-  }
-  return hidden;
-}
-
-/** Returns a test of whether a word of a search names the client of an operation. */
-function matchesClient({ operations, names }, word) {
-  if (!operations.client) {
-    const process = /^p\d+$/.test(word) ? Number(word.slice(1)) : -1;
-    return (i) => operations.process[i] === process;
-  }
-  // A number alone is a value.
-  const words = names.client.map((name) => (/^\d+$/.test(name) ? `p${name}` : name.toLowerCase()));
-  return (i) => words[operations.client[i] - 1] === word;
 }

@@ -1,5 +1,5 @@
 // The merged logs below the timeline. `quotes.rs` writes their rows.
-/* global firstFrom, seconds */
+/* global element, firstFrom, moment */
 /* exported Logs */
 
 /** How many rows are in the page on each side of the selected one. */
@@ -15,7 +15,28 @@ class Logs {
     part("marked").addEventListener("change", () => this.show(this.time));
     part("earlier").addEventListener("click", () => this.list(this.middle - LOG_REACH));
     part("later").addEventListener("click", () => this.list(this.middle + LOG_REACH));
-    part("close").addEventListener("click", () => (part("panel").hidden = true));
+    part("close").addEventListener("click", () => this.close());
+    part("panel").addEventListener("keydown", ({ key }) => key === "Escape" && this.close());
+    // The panel lies among the charts, whose keys and gestures do not apply to it.
+    for (const type of ["keydown", "dblclick", "wheel"]) {
+      part("panel").addEventListener(type, (event) => event.stopPropagation(), { passive: true });
+    }
+  }
+
+  /** Moves the logs to a moment if they are open. */
+  follow(time) {
+    if (!this.part("panel").hidden) this.show(time);
+  }
+
+  focus() {
+    this.part("scroller").focus();
+  }
+
+  close() {
+    element("charts").focus({ preventScroll: true });
+    this.part("panel").hidden = true;
+    this.view.logTime = null;
+    this.view.redraw();
   }
 
   show(time) {
@@ -29,7 +50,7 @@ class Logs {
       return words.every((word) => `${source} ${text}`.toLowerCase().includes(word));
     });
     this.time = view.logTime = time;
-    part("title").textContent = `Logs at ${seconds(view, time)}`;
+    part("title").textContent = `Logs at ${moment(view, time)}`;
     part("panel").hidden = false;
     this.list(firstFrom(this.rows.map(([at]) => at), time));
     view.redraw();

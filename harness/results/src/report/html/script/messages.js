@@ -176,7 +176,7 @@ class Messages {
     });
     return [
       `${name("kind", "kind")} from ${name("node", "from")} to ${name("node", "to")}`,
-      `${seconds(this.view, messages.time[i])}, ${fate}${this.travel(i)}`,
+      `${moment(this.view, messages.time[i])}, ${fate}${this.travel(i)}`,
       numbers.join(", "),
     ];
   }

@@ -11,7 +11,7 @@ function arrange(recording, chosen, hidden) {
   const { operations, names } = recording;
   // The processes of a file with clients are not in that file.
   const group = chosen === "process" && operations.client ? "client" : chosen;
-  const rowFor = group === "process" ? byProcess(operations) : byName(operations, group);
+  const rowFor = group === "process" ? byProcess(recording) : byName(operations, group);
   const rowOf = new Uint32Array(operations.rows);
   const rows = [];
   for (let i = 0; i < rowOf.length; i++) {
@@ -33,17 +33,26 @@ function arrange(recording, chosen, hidden) {
   return rows;
 }
 
-/** A row for each process. One that never got an answer ends; the next new one takes its row. */
-function byProcess({ process, outcome, invoked, ended }) {
+/**
+ * A row for each process. One that never got a response ends, and the next new one takes its row.
+ * A process that a proof names has a row to itself.
+ */
+function byProcess({ operations, violations, first }) {
+  const { process, outcome, invoked, ended } = operations;
   const [rows, free] = [new Map(), []];
+  const named = new Set(violations.flatMap((it) => it.operations.map((at) => process[at - first])));
+  // In some histories, a process goes on after an unknown outcome.
+  const lasts = new Map();
+  process.forEach((number, i) => lasts.set(number, i));
   return (i, next) => {
     let row = rows.get(process[i]);
     if (row === undefined) {
-      const old = free.findIndex((old) => old.ended <= invoked[i]);
+      const old = named.has(process[i]) ? -1 : free.findIndex((old) => old.ended <= invoked[i]);
       row = old < 0 ? next : free.splice(old, 1)[0].row;
       rows.set(process[i], row);
     }
-    if (outcome[i] === INFO) free.push({ row, ended: ended[i] });
+    const hasEnded = outcome[i] === INFO && lasts.get(process[i]) === i;
+    if (hasEnded && !named.has(process[i])) free.push({ row, ended: ended[i] });
     return row;
   };
 }
@@ -73,6 +82,7 @@ class Operations {
 
   arrange(group) {
     this.group = group;
+    this.isByProcess = group === "process" && !this.view.recording.operations.client;
     this.rows = arrange(this.view.recording, group, this.shown.hidden);
     this.rowHeight = Math.min(Math.max(Math.floor(260 / this.rows.length), 14), 24);
     const height = this.rows.length * this.rowHeight;
@@ -108,10 +118,28 @@ class Operations {
     for (let row = first; row < last; row++) {
       if (!rows[row].isFirst) continue;
       const y = row * rowHeight - top;
-      drawName(context, view, rows[row].name, y + rowHeight / 2);
+      drawName(context, view, this.nameOfRow(rows[row]), y + rowHeight / 2);
       context.fillStyle = view.colours.line;
       if (this.group !== "process") context.fillRect(0, y, view.width - RIGHT, 1);
     }
+  }
+
+  /**
+   * Names a row. Processes take turns in one, so it has the name of the selected operation, or else
+   * of the first in the window: `p8`, or `p8, …` if another process follows there.
+   */
+  nameOfRow({ name, operations }) {
+    if (!this.isByProcess) return name;
+    const { from, to, recording } = this.view;
+    const { process, invoked, ended } = recording.operations;
+    const { selected } = this;
+    const isSelected = operations[firstFrom(operations, selected)] === selected;
+    const isInWindow = ended[selected] >= from && invoked[selected] <= to;
+    if (isSelected && isInWindow) return `p${process[selected]}`;
+    const first = operations[this.firstAt(operations, from)] ?? operations.at(-1);
+    const last = operations[firstFrom(operations, firstFrom(invoked, to)) - 1] ?? first;
+    const hasOthers = last > first && process[last] !== process[first];
+    return `p${process[first]}${hasOthers ? ", …" : ""}`;
   }
 
   /** Paints the bars of a row, and collects the operations whose bars have room for a text. */
@@ -169,7 +197,9 @@ class Operations {
     const isLow = outcome[i] === FAIL;
     context.fillStyle = isLow ? view.colours.ink : view.colours.page;
     const middle = isLow ? rowHeight / 4 + 1 : rowHeight / 2;
-    const text = describe(view.recording, i).slice(0, Math.max(fitting, 0));
+    const whole = describe(view.recording, i);
+    // Without the dots, the beginning of `write 193` would be another operation.
+    const text = whole.length <= fitting ? whole : `${whole.slice(0, Math.max(fitting - 1, 0))}…`;
     context.fillText(text, left + 4, y + middle);
   }
 
@@ -196,6 +226,12 @@ class Operations {
     const near = [row.operations[after - 1], row.operations[after]].filter((i) => i !== undefined);
     const [nearest] = near.sort((a, b) => distance(a) - distance(b));
     return nearest !== undefined && distance(nearest) < 4 ? nearest : -1;
+  }
+
+  /** The first operation of a row that is not over at a time, or else its last. */
+  nearest(row, time) {
+    const operations = this.rows[row]?.operations;
+    return operations && (operations[this.firstAt(operations, time)] ?? operations.at(-1));
   }
 
   /** The row of an operation; -1 if it is hidden. */

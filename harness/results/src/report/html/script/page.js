@@ -13,7 +13,7 @@ async function start() {
   const shown = { hidden: null };
   view.width = element("charts").clientWidth;
   const { operations, messages } = addCharts(view, shown);
-  const selection = new Selection(view, operations, messages);
+  const selection = new Selector(view, operations, messages);
   connectTools(view, shown, operations, selection);
   if (messages) connectKinds(view, messages);
   connectPointer(view, operations, messages, selection);
@@ -43,8 +43,14 @@ function addCharts(view, shown) {
   addChart(view, element("axis"), 50, axisChart(view));
   const operations = new Operations(view, shown, element("operations"), element("rows"));
   operations.arrange("process");
-  addChart(view, element("latency"), 150, latencyChart(view, shown));
-  addChart(view, element("rate"), 80, rateChart(view, shown));
+  element("with-times").hidden = recording.counts !== null;
+  if (recording.counts === null) {
+    addChart(view, element("latency"), 150, latencyChart(view, shown));
+    addChart(view, element("rate"), 80, rateChart(view, shown));
+  }
+  for (const help of document.querySelectorAll(".with-logs")) {
+    help.hidden = recording.logs.length === 0;
+  }
   element("with-copies").hidden = recording.disks === 0;
   addChart(view, element("copies"), (recording.disks + 1) * ROW_HEIGHT, copiesChart(view, shown));
   element("with-roles").hidden = recording.roles.length === 0;
@@ -90,7 +96,7 @@ function axisChart(view) {
     context.fillStyle = colours.dim;
     names(context, since, 24);
   };
-  paint.labels = (context) => drawName(context, view, "s", 8);
+  paint.labels = (context) => drawName(context, view, view.recording.counts ?? "s", 8);
   return paint;
 }
 
@@ -120,96 +126,6 @@ function drawOverview(view) {
   context.strokeRect(x(view.from) + 1, 1, width, OVERVIEW_HEIGHT - 2);
 }
 
-/** The selected operation and the violation that is shown. */
-class Selection {
-  constructor(view, operations, messages) {
-    Object.assign(this, { view, operations, messages, violation: -1, logs: new Logs(view) });
-    this.first = view.recording.first;
-  }
-
-  /** Selects an operation, by its place among all of the history, and tells it. */
-  select(place) {
-    const i = place - this.first;
-    const { operations, view } = this;
-    const isShown = i >= 0 && i < view.recording.operations.rows;
-    operations.selected = isShown ? i : -1;
-    if (isShown) operations.reveal(i);
-    element("selected").textContent = isShown
-      ? [`Operation ${place}`, ...describeInFull(view, i)].join(" · ")
-      : `Operation ${place} is not drawn.`;
-    view.redraw();
-  }
-
-  /** Selects what the address names: `#op=17`, `#incident=2` or `#violation=1`. */
-  followAddress() {
-    const [, kind, number] = /^#(op|incident|violation)=(\d+)$/.exec(location.hash) ?? [];
-    if (kind === undefined) return;
-    if (kind === "op") this.showOperation(Number(number));
-    if (kind === "incident") this.showIncident(Number(number));
-    if (kind === "violation") {
-      this.violation = number - 2;
-      this.showViolation(1);
-    }
-    element("timeline").scrollIntoView();
-  }
-
-  showIncident(number) {
-    const [from, to] = this.view.recording.incidents[number - 1] ?? [];
-    if (from === undefined) return;
-    this.view.show(from - (to - from) / 4, to + (to - from) / 4);
-    this.logs.show(from);
-    element("selected").textContent = `Incident ${number}`;
-  }
-
-  showOperation(place) {
-    const { invoked, ended } = this.view.recording.operations;
-    const i = place - this.first;
-    if (invoked[i] !== undefined) {
-      const margin = Math.max((ended[i] - invoked[i]) * 4, this.view.recording.end / 1000);
-      this.view.show(invoked[i] - margin, ended[i] + margin);
-    }
-    this.select(place);
-  }
-
-  /** Selects the next operation of the same row, or the previous one. */
-  step(by) {
-    const { rows, selected } = this.operations;
-    const row = rows.find(({ operations }) => operations[firstFrom(operations, selected)] === selected);
-    const next = row?.operations[firstFrom(row.operations, selected) + by];
-    if (next !== undefined) this.name(next);
-  }
-
-  /** Puts an operation into the address, which selects it. */
-  name(i) {
-    history.replaceState(null, "", `#op=${i + this.first}`);
-    this.select(i + this.first);
-  }
-
-  /** Shows the next violation, or the previous one. */
-  showViolation(by) {
-    const { violations, operations, end } = this.view.recording;
-    if (violations.length === 0) return;
-    const count = violations.length;
-    this.violation = (Math.max(this.violation, by < 0 ? 0 : -1) + by + count) % count;
-    const { check, summary, time, outage, operations: places } = violations[this.violation];
-    const drawn = places.map((place) => place - this.first).filter((i) => i in operations.invoked);
-    this.operations.marked = new Set(drawn);
-    this.messages?.explain(drawn);
-    this.view.moment = time;
-    if (time !== null) this.logs.show(time);
-    const times = drawn.flatMap((i) => [operations.invoked[i], operations.ended[i]]);
-    if (time !== null) times.push(time, ...(outage ?? []));
-    if (times.length > 0) {
-      const [from, to] = [Math.min(...times), Math.max(...times)];
-      const margin = Math.max((to - from) / 8, end / 2000);
-      this.view.show(from - margin, to + margin);
-      if (drawn.length > 0) this.operations.reveal(drawn.at(-1));
-    }
-    element("selected").textContent =
-      `Violation ${this.violation + 1} of ${count}, ${check}: ${summary}`;
-  }
-}
-
 /** An operation with all that is known of it, line by line. */
 function describeInFull(view, i) {
   const { recording } = view;
@@ -219,11 +135,14 @@ function describeInFull(view, i) {
   const outcome = OUTCOMES[operations.outcome[i]];
   const disks = (copies) => `durable on ${copies} of ${recording.disks} disks when acknowledged`;
   const line = operations.line ? ` (line ${operations.line[i]})` : "";
-  const took = outcome === "open" ? "" : ` after ${duration(view, operations.took[i])}`;
+  const end = recording.counts
+    ? ` at ${moment(view, operations.ended[i])}`
+    : ` after ${duration(view, operations.took[i])}`;
+  const took = outcome === "open" ? "" : end;
   return [
     describe(recording, i) + (key && ` of ${key}`),
     `${clientOf(recording, i)}${node && ` on ${node}`}${line}`,
-    `${seconds(view, operations.invoked[i])}, ${outcome}${took}${error && `: ${error}`}`,
+    `${moment(view, operations.invoked[i])}, ${outcome}${took}${error && `: ${error}`}`,
     ...(operations.copies[i] > 0 ? [disks(operations.copies[i] - 1)] : []),
   ];
 }
@@ -241,7 +160,8 @@ function connectTools(view, shown, operations, selection) {
     }
     operations.arrange(element("group").value);
     const left = shown.hidden?.reduce((count, isHidden) => count - isHidden, shown.hidden.length);
-    element("found").textContent = shown.hidden ? `${left} operations found` : drawnPart(recording);
+    const found = left === 1 ? "1 operation found" : `${left} operations found`;
+    element("found").textContent = shown.hidden ? found : drawnPart(recording);
     view.redraw();
   };
   element("group").addEventListener("change", filter);
@@ -251,8 +171,8 @@ function connectTools(view, shown, operations, selection) {
     in: () => view.zoom(0.5),
     out: () => view.zoom(2),
     whole: () => view.show(0, recording.end),
-    previous: () => selection.showViolation(-1),
-    next: () => selection.showViolation(1),
+    previous: () => selection.stepViolation(-1),
+    next: () => selection.stepViolation(1),
   };
   for (const [id, act] of Object.entries(buttons)) element(id).addEventListener("click", act);
   element("previous").hidden = element("next").hidden = recording.violations.length === 0;
@@ -273,10 +193,14 @@ function connectKeyboard(view, selection) {
     "=": () => view.zoom(0.5),
     "-": () => view.zoom(2),
     0: () => view.show(0, view.recording.end),
-    n: () => selection.showViolation(1),
-    p: () => selection.showViolation(-1),
-    "]": () => selection.step(1),
-    "[": () => selection.step(-1),
+    n: () => selection.stepViolation(1),
+    p: () => selection.stepViolation(-1),
+    "]": () => selection.stepOperation(1),
+    "[": () => selection.stepOperation(-1),
+    j: () => selection.stepRow(1),
+    k: () => selection.stepRow(-1),
+    l: () => selection.openLogs(),
+    Escape: () => selection.logs.close(),
     "/": () => element("search").focus(),
   };
   element("charts").addEventListener("keydown", (event) => {
@@ -287,7 +211,6 @@ function connectKeyboard(view, selection) {
   });
 }
 
-/** Moves and zooms by mouse and touch, and shows what lies under the pointer. */
 /** Lets the reader choose the type of messages. */
 function connectKinds(view, messages) {
   const { kind } = view.recording.messageNames;
@@ -298,6 +221,7 @@ function connectKinds(view, messages) {
   });
 }
 
+/** Moves and zooms by mouse and touch, and shows what lies under the pointer. */
 function connectPointer(view, operations, messages, selection) {
   const charts = element("charts");
   const pointers = new Map();
@@ -331,7 +255,7 @@ function connectPointer(view, operations, messages, selection) {
     selection.logs.show(view.timeAt(Math.max(event.offsetX, LEFT)));
     if (event.target.id !== "operations") return;
     const i = operations.at(event.offsetX, event.offsetY);
-    if (i >= 0) selection.name(i);
+    if (i >= 0) selection.pin(i);
   });
   charts.addEventListener("dblclick", (event) => view.zoom(0.4, event.offsetX));
   const wheel = (event) => {
@@ -360,9 +284,10 @@ function pinch(view, still, before, now) {
 /** Moves the cursor, and describes the operation or message under it. */
 function hover(view, operations, messages, event, x) {
   const [cursor, tip] = [element("cursor"), element("tip")];
-  cursor.hidden = x < LEFT || x > view.width - RIGHT;
+  const isOverLogs = event.target.closest("#logs-panel") !== null;
+  cursor.hidden = isOverLogs || x < LEFT || x > view.width - RIGHT;
   cursor.style.transform = `translateX(${x}px)`;
-  cursor.firstElementChild.textContent = seconds(view, view.timeAt(x));
+  cursor.firstElementChild.textContent = moment(view, view.timeAt(x));
   cursor.classList.toggle("left", x > view.width - 100);
   let lines = [];
   if (event.target.id === "operations") {

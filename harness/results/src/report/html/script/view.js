@@ -182,13 +182,14 @@ function drawFaults(context, view, height) {
 
 /** Round times within the window, with their labels. */
 function timeMarks(view) {
-  const second = 1e9 / view.recording.tick;
+  const { counts, tick } = view.recording;
+  const unit = (counts ? 1 : 1e9) / tick;
   const count = Math.max(2, Math.floor((view.width - LEFT - RIGHT) / 90));
-  const step = roundUp((view.to - view.from) / second / count);
+  const step = roundUp(Math.max((view.to - view.from) / count, 1) / unit);
   const digits = Math.max(0, -Math.floor(Math.log10(step) + 1e-9));
   const marks = [];
-  for (let number = Math.ceil(view.from / second / step); ; number++) {
-    const time = number * step * second;
+  for (let number = Math.ceil(view.from / unit / step); ; number++) {
+    const time = number * step * unit;
     if (time > view.to) return marks;
     marks.push({ time, label: (number * step).toFixed(digits) });
   }
@@ -200,8 +201,10 @@ function roundUp(number) {
   return power * ([1, 2, 5].find((factor) => factor * power >= number * 0.999999) ?? 10);
 }
 
-/** A time since the run began, in seconds. */
-const seconds = (view, time) => `${((time * view.recording.tick) / 1e9).toFixed(4)} s`;
+/** A time since the run began, in seconds, or `line 5` in a history without times. */
+function moment({ recording: { counts, tick } }, time) {
+  return counts ? `${counts} ${Math.round(time * tick)}` : `${((time * tick) / 1e9).toFixed(4)} s`;
+}
 
 /** A length of time in its natural unit, with three digits. */
 function duration(view, ticks) {

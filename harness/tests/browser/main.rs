@@ -3,6 +3,7 @@
 //! The test needs `chromium`, `node`, and `npm install playwright-core axe-core` in
 //! `target/browser`. Without them it is skipped, unless `FAULTLINE_REQUIRE_BROWSER` is set.
 
+mod kinds;
 mod served;
 
 use std::fmt::Write as _;
@@ -20,9 +21,13 @@ fn report_page_works_in_a_browser() {
     let mut report = Command::new(env!("CARGO_BIN_EXE_faultline"));
     let report = report.arg("report").arg(place.path()).output().unwrap();
     assert!(report.status.success(), "{report:?}");
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/browser/page.mjs");
-    let page = place.path().join("report.html");
-    let used = Command::new("node").arg(script).arg(page).arg(modules).output().unwrap();
+    read_in_browser("page.mjs", &place.path().join("report.html"), &modules);
+}
+
+/// Runs a script of this directory on a page, or on a directory of pages.
+fn read_in_browser(script: &str, pages: &Path, modules: &Path) {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/browser").join(script);
+    let used = Command::new("node").arg(script).arg(pages).arg(modules).output().unwrap();
     let description =
         [used.stdout, used.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
     assert!(used.status.success(), "{}", description.concat());

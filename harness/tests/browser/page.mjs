@@ -4,40 +4,14 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { pathToFileURL } from "node:url";
 
-const [page, modules] = process.argv.slice(2);
-const require = createRequire(`${modules}/`);
-const { chromium } = require("playwright-core");
+import { frame, openFile, require, run, text } from "./reader.mjs";
+
 const axe = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
-const address = pathToFileURL(page).href;
 const scripts = new URL("../../results/src/report/html/script/", import.meta.url);
 
-const browser = await chromium.launch({
-  executablePath: process.env.FAULTLINE_BROWSER ?? "/usr/bin/chromium",
-  args: ["--no-sandbox", "--disable-gpu"],
-});
-
-/** Opens the page without a network, and fails on any request or error. */
-async function open(options = {}, fragment = "") {
-  const context = await browser.newContext({ viewport: { width: 1400, height: 900 }, ...options });
-  await context.setOffline(true);
-  const tab = await context.newPage();
-  tab.problems = [];
-  tab.on("pageerror", (error) => tab.problems.push(String(error)));
-  tab.on("console", (message) => message.type() === "error" && tab.problems.push(message.text()));
-  tab.on("request", (request) => request.url().startsWith("file:") || tab.problems.push(request.url()));
-  await tab.goto(address + fragment);
-  if (options.javaScriptEnabled !== false) await tab.waitForSelector("#timeline:not([hidden])");
-  return tab;
-}
-
-const text = (tab, selector) => tab.locator(selector).textContent();
+const open = (options, fragment) => openFile(process.argv[2], options, fragment);
 const picture = (tab, id) => tab.evaluate((id) => document.getElementById(id).toDataURL(), id);
-/** Waits until the next frame is drawn. */
-const frame = (tab) =>
-  tab.evaluate(() => new Promise((done) => requestAnimationFrame(() => setTimeout(done))));
 /** Does something that must change what a canvas shows. */
 async function changes(tab, id, act) {
   const before = await picture(tab, id);
@@ -58,7 +32,6 @@ const checks = {
       assert(colours > 3, `${id} is empty`);
     }
     assert.equal(await tab.locator("#static").isVisible(), false);
-    assert.deepEqual(tab.problems, []);
   },
   async "zooms and moves by keyboard, wheel and drag"() {
     const tab = await open();
@@ -94,10 +67,8 @@ const checks = {
   async "follows a deep link to an operation"() {
     const tab = await open({}, "#op=2");
     assert.match(await text(tab, "#selected"), /^Operation 2 · read → 1 of k1 · process 2 on n3 · /);
-    await tab.keyboard.press("Tab");
-    await tab.focus("#charts");
-    await tab.keyboard.press("[");
-    assert.match(tab.url(), /#op=\d+$/);
+    await tab.keyboard.press("]");
+    assert.match(tab.url(), /#op=6$/);
   },
   async "shows the violation in words and in the timeline"() {
     const tab = await open();
@@ -121,7 +92,6 @@ const checks = {
     assert.notEqual(await text(tab, "#logs-title"), title);
     await tab.fill("#logs-filter", "no-such-thing");
     assert.equal(await tab.locator("#logs-lines .plain, #logs-lines .marked").count(), 0);
-    assert.deepEqual(tab.problems, []);
   },
   async "shows messages of one type"() {
     const tab = await open();
@@ -190,13 +160,4 @@ const checks = {
   },
 };
 
-for (const [name, check] of Object.entries(checks)) {
-  try {
-    await check();
-    console.log(`ok: ${name}`);
-  } catch (error) {
-    console.log(`FAILED: ${name}: ${error.message}`);
-    process.exitCode = 1;
-  }
-}
-await browser.close();
+await run(checks);

@@ -1,4 +1,4 @@
-//! Trace events: one JSON line for each event of a node (`docs/formats.md`).
+//! Trace events: one JSON line for each event of a node (`checker/base/src/trace/README.md`).
 //!
 //! The checker defines the same format independently. A test here writes every variant with this
 //! definition and reads it with the checker's.

@@ -1,4 +1,4 @@
-//! Traces: what an incarnation of a node did, as JSON lines (`docs/formats.md`).
+//! Traces: what an incarnation of a node did, as JSON lines (`checker/base/src/trace/README.md`).
 //!
 //! Properties over traces need no order across nodes, because each line has the node's sequence
 //! number and term. The node defines the format a second time, and a test there compares both.

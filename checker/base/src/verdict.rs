@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::EnumMessage;
 
 /// The verdict of a check. Unknown is never a pass.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
     /// The property holds for the whole history, and there was something to check.
@@ -74,7 +77,7 @@ impl From<Verdict> for ExitCode {
 }
 
 /// A reason why operations did not succeed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct FailureReason {
     /// The recorded error, with `…` for every number but error codes. Empty if none was recorded.
@@ -93,7 +96,7 @@ impl FailureReason {
 }
 
 /// A dependency between two operations of a violation: one must come before the other.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct DependencyReport {
     /// The position in `operations` of the one that must come first.
@@ -112,7 +115,7 @@ impl DependencyReport {
 }
 
 /// A fault, as recorded in the history.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct FaultReport {
     /// The fault's id in the history.
@@ -135,7 +138,7 @@ pub struct FaultReport {
 }
 
 /// The number of operations of one kind by outcome.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OutcomeCounts {
     /// Operations that took effect.

@@ -3,8 +3,9 @@
 //!
 //! After the final reads the harness asks every node that runs how far its log goes, until all
 //! agree or the time is over. It records the last responses in a line `logs`
-//! (`docs/nemesis-lines.md`). Removed nodes are left out. So is a node that is behind, if a fault
-//! that stays active touches its links with the leader: no system can guarantee that it catches up.
+//! (`checker/base/src/nemesis/README.md`). Removed nodes are left out. So is a node that is behind,
+//! if a fault that stays active touches its links with the leader: no system can guarantee that it
+//! catches up.
 
 use std::collections::BTreeMap;
 

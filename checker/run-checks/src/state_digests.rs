@@ -2,9 +2,9 @@
 //!
 //! A node writes digests of its state to its trace (`state_digest`). For a system without traces
 //! the recording program writes nemesis lines `state-digest` into the history
-//! (`docs/nemesis-lines.md`). Digests of the same applied index must be equal, on all nodes. For a
-//! system that does not report its index the last digest of each node must be equal, so it has to
-//! be taken when the system is quiet.
+//! (`checker/base/src/nemesis/README.md`). Digests of the same applied index must be equal, on all
+//! nodes. For a system that does not report its index the last digest of each node must be equal,
+//! so it has to be taken when the system is quiet.
 //!
 //! Samples from during the run (`digest-sample`) show a divergence that is repaired before the end.
 //! They never stand in for the last digests: a pass needs those.

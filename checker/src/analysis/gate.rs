@@ -16,6 +16,7 @@ use checker_base::verdict::Verdict;
 use checker_run_checks::guarantees::{self, Turn};
 use checker_timeline::host::Host;
 use checker_timeline::plan::{GuaranteePlan, RunPlan};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use self::doubts::Evidence;
@@ -31,7 +32,7 @@ const AT_END: u64 = u64::MAX - 1;
 const NEVER: u64 = u64::MAX;
 
 /// An entry of `guarantees` in `verdict.json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct GuaranteeResult {
     /// The name of the guarantee, or else `before them` or `final checks`.

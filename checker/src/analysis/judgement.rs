@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker_base::report::{CheckReport, LoggedCrash, Warning};
 use checker_base::verdict::{FailureReason, FaultReport, OutcomeCounts, Verdict};
 use checker_run_checks::incidents::Incident;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::gate::GuaranteeResult;
 
 /// The result of all checks of a run or a history: the content of `verdict.json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Judgement {
     /// All checks merged.

@@ -1,4 +1,4 @@
-//! The file format of certificates (`docs/certificates.md`): one JSON object.
+//! The file format of certificates (`checker/verifier/README.md`): one JSON object.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, VecDeque};

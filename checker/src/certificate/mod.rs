@@ -1,7 +1,7 @@
 //! Certificates: proofs of verdicts that an independent verifier can check.
 //!
 //! The algorithms give a [`Proof`] for each object. A [`Certificate`] is the file that contains
-//! these proofs (`docs/certificates.md`), and its [`Fingerprint`] identifies the history.
+//! these proofs (`checker/verifier/README.md`), and its [`Fingerprint`] identifies the history.
 //! [`verify()`] checks the proofs with its own code.
 
 mod document;

@@ -7,6 +7,7 @@ use checker_base::history::History;
 use checker_base::report::CheckReport;
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -17,7 +18,9 @@ use super::kind::Mutation;
 const MUTANTS_MIN: u32 = 10;
 
 /// How many mutants of one kind were tried, and how many of them were detected.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub struct Noticed {
     /// The mutants that were detected.
     pub noticed: u32,

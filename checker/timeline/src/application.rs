@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use checker_base::history::History;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::suite::read;
@@ -30,7 +31,7 @@ pub struct Wait {
 }
 
 /// What an incident did to the application.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Impact {

@@ -1,10 +1,10 @@
 //! Which nodes and links the active faults leave alone, over the time of a run.
 //!
-//! The harness records a `conditions` line whenever that changes (`docs/nemesis-lines.md`). It
-//! names what faults touch. The lines of the faults themselves say which nodes did not run at all
-//! and which links were cut, and that matters, too: a leader whose links are slow or lossy may stay
-//! in office and serve no client, whereas a leader that is dead or isolated is replaced. So is one
-//! whose disk hangs.
+//! The harness records a `conditions` line whenever that changes
+//! (`checker/base/src/nemesis/README.md`). It names what faults touch. The lines of the faults
+//! themselves say which nodes did not run at all and which links were cut, and that matters, too: a
+//! leader whose links are slow or lossy may stay in office and serve no client, whereas a leader
+//! that is dead or isolated is replaced. So is one whose disk hangs.
 
 mod roles;
 #[cfg(test)]
@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker_base::history::{Event, History, Stage};
 use checker_base::nemesis::{Effect, FaultLine};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use self::roles::Roles;
@@ -30,7 +31,7 @@ const VOTERS_MAX: usize = 12;
 type Link = (String, String);
 
 /// What must be healthy before progress can be expected.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Premise {
     /// A majority of the voters, and all links between them.

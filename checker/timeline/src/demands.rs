@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use checker_base::history::{Cause, History, View};
 use checker_base::report::WarningKind;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The object `demands` of `run.json`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Demands {
     /// The requested operations per second.
@@ -35,7 +36,7 @@ pub struct Demands {
 }
 
 /// What decides the outcome of an operation, in a run with a system file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ClientKind {
     /// The rules `ok`, `mismatch` and `fail` of the file.
@@ -45,7 +46,7 @@ pub enum ClientKind {
 }
 
 /// What counts as progress.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProgressOf {
     /// Any operation.

@@ -1,5 +1,5 @@
 //! Nodes that did not serve at the end of a run, though no fault touched them any more. The harness
-//! records a `not-ready` line for each (`docs/nemesis-lines.md`).
+//! records a `not-ready` line for each (`checker/base/src/nemesis/README.md`).
 //!
 //! That is no violation, because no finite wait distinguishes a node that hangs from one that is
 //! slow. But the run does not pass.

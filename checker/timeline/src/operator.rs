@@ -1,5 +1,5 @@
 //! What an operator did for a cluster that did not recover by itself. The harness records an
-//! `operator` line for each intervention (`docs/nemesis-lines.md`).
+//! `operator` line for each intervention (`checker/base/src/nemesis/README.md`).
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The lines that a run of commands adds to its history (`docs/nemesis-lines.md`).
+//! The lines that a run of commands adds to its history (`checker/base/src/nemesis/README.md`).
 
 use std::collections::BTreeSet;
 

@@ -20,6 +20,7 @@ use checker_base::nemesis::{self, FaultLine, Note};
 use checker_base::verdict::OutcomeCounts;
 use checker_timeline::service::{Tracker, is_served};
 use rustix::time::{ClockId, clock_gettime};
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -118,14 +119,17 @@ pub struct Line {
     pub pipeline: Option<u64>,
 }
 
-/// An event with the further fields that the recorder writes. Readers keep those by name, as they
-/// do the further fields of any other recorder.
-#[derive(Serialize)]
-struct StoredLine<'a> {
+/// A line of `history.jsonl`: an event, with the further fields that the recorder writes. Readers
+/// keep those by name, as they do the further fields of any other recorder.
+#[derive(Serialize, JsonSchema)]
+pub struct StoredLine<'a> {
     #[serde(flatten)]
     event: &'a Event,
+    /// The class of the `error`. If it is absent, it is inferred from that text.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Cause>")]
     cause: Option<&'static str>,
+    /// The same number on the sends of one producer, which overlap and so have several processes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pipeline: Option<u64>,
 }

@@ -11,6 +11,7 @@ use std::time::SystemTime;
 
 use anyhow::Context;
 use checker_timeline::plan::{RunPlan, read_run_json};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -21,7 +22,7 @@ use crate::output_file;
 pub const LATEST: &str = "latest";
 
 /// The content of `run.json`: how to check and how to repeat the run.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RunInfo {
     /// Version of the format.
     pub format: u32,
@@ -68,7 +69,8 @@ pub struct RunInfo {
     /// The checks of nodes that could not reach a verdict, because the nodes report too little.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blind_checks: Vec<String>,
-    /// The situations that the run reached (`checker::coverage`). Empty until it is checked.
+    /// The situations that the run reached, such as `election during partition`. It is empty until
+    /// the run is checked.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub coverage: BTreeSet<String>,
 }

@@ -33,7 +33,7 @@ pub(super) struct CheckArguments {
     /// Print a draft of a file for --map instead of a verdict
     #[arg(long, conflicts_with_all = ["map", "fields", "follow", "json", "certificate", "report"])]
     draft_map: bool,
-    /// Write a certificate of the verdict to this file (docs/certificates.md)
+    /// Write a certificate of the verdict to this file (docs/formats.md)
     #[arg(long, value_name = "FILE")]
     certificate: Option<PathBuf>,
     /// Draw the shortest cycles of transactions into this directory, as SVG and for Graphviz

@@ -178,7 +178,7 @@ enum Command {
     BenchNode(bench_node::BenchNodeArguments),
     /// Benchmark the latency and packet rate of the relays
     BenchLinks(bench_links::BenchLinksArguments),
-    /// Print the JSON Schema of workloads or system files, for editors
+    /// Print the JSON Schema of a workload, a system file or a stored result
     Schema(schema::SchemaArguments),
     /// Print completions for a shell
     Completions(completions::CompletionsArguments),

@@ -1,79 +1,110 @@
-//! `faultline schema [WHAT]`
+//! `faultline schema [FILE]`
 
+use checker::Judgement;
 use checker::verdict::ExitCode;
-use clap::Args;
+use clap::{Args, ValueEnum};
 use faultline_base::console::out;
+use faultline_base::recorder::StoredLine;
+use faultline_base::run_directory::RunInfo;
 use faultline_search::audit::AuditList;
-use faultline_search::campaign::CampaignFile;
+use faultline_search::campaign::{self, CampaignFile};
+use faultline_search::nights::Compared;
+use faultline_search::search;
 use faultline_spec::objects::ObjectForm;
 use faultline_spec::workload::{Guarantee, Workload, allow_short_forms, allow_short_rules};
-use faultline_spec::yaml::{FileKind, allow_draws, schema_of};
+use faultline_spec::yaml::{allow_draws, schema_of};
 use faultline_systems::system_file::file::SystemFile;
+use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
+use schemars::{JsonSchema, Schema};
+use serde_json::Value;
 
 /// Arguments of a schema.
 #[derive(Debug, Args)]
 pub(super) struct SchemaArguments {
     /// The kind of file
     #[arg(value_enum, default_value = "workload")]
-    file: FileKind,
+    file: File,
+}
+
+/// The files that have a schema: first those that users write, then those that Faultline stores.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum File {
+    Workload,
+    System,
+    Audit,
+    Campaign,
+    Object,
+    Guarantee,
+    Verdict,
+    Run,
+    History,
+    CampaignResult,
+    SearchResult,
 }
 
 pub(super) fn schema(arguments: &SchemaArguments) -> ExitCode {
-    out!("{}", text(arguments.file));
+    out!("{:#}", of(arguments.file));
     ExitCode::Valid
 }
 
-fn text(file: FileKind) -> String {
-    let schema = match file {
-        FileKind::Workload => {
+fn of(file: File) -> Value {
+    match file {
+        File::Workload => {
             let mut schema = schema_of::<Workload>();
             allow_short_forms(&mut schema);
             allow_draws(&mut schema);
             schema
         }
-        FileKind::System => schema_of::<SystemFile>(),
-        FileKind::Audit => schema_of::<AuditList>(),
-        FileKind::Campaign => schema_of::<CampaignFile>(),
-        FileKind::Object => schema_of::<ObjectForm>(),
-        FileKind::Guarantee => {
+        File::System => schema_of::<SystemFile>(),
+        File::Audit => schema_of::<AuditList>(),
+        File::Campaign => schema_of::<CampaignFile>(),
+        File::Object => schema_of::<ObjectForm>(),
+        File::Guarantee => {
             let mut schema = schema_of::<Guarantee>();
             allow_short_rules(&mut schema);
             schema
         }
-    };
-    serde_json::to_string_pretty(&schema).expect("a schema always serialises")
+        File::Verdict => stored::<Judgement>("verdict.json"),
+        File::Run => stored::<RunInfo>("run.json"),
+        File::History => stored::<StoredLine<'_>>("A line of history.jsonl"),
+        File::CampaignResult => stored::<Compared<'_, campaign::Summary>>("campaign.json"),
+        File::SearchResult => stored::<Compared<'_, search::Summary>>("search.json"),
+    }
+}
+
+/// Returns the schema of what this version writes for a type.
+fn stored<T: JsonSchema>(title: &str) -> Value {
+    let settings = SchemaSettings::draft07().for_serialize();
+    let settings = settings.with_transform(RecursiveTransform(allow_more_fields));
+    let mut schema = settings.into_generator().into_root_schema_for::<T>();
+    schema.insert("title".into(), title.into());
+    // The comment of the type is about the code.
+    schema.remove("description");
+    schema.to_value()
+}
+
+/// Later versions may add fields, which must not break a program that validates what it reads.
+fn allow_more_fields(schema: &mut Schema) {
+    if schema.get("additionalProperties") == Some(&Value::Bool(false)) {
+        schema.remove("additionalProperties");
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use std::path::Path;
 
-    use super::*;
+    use test_support::{assert_current, updates_files};
 
-    /// Whether to write the files again.
-    fn updates() -> bool {
-        std::env::var_os("FAULTLINE_UPDATE").is_some()
-    }
+    use super::*;
 
     #[test]
     fn committed_schemas_are_current() {
-        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/schema");
-        for (file, name) in [
-            (FileKind::Workload, "workload.json"),
-            (FileKind::System, "system.json"),
-            (FileKind::Audit, "audit.json"),
-            (FileKind::Campaign, "campaign.json"),
-            (FileKind::Object, "object.json"),
-            (FileKind::Guarantee, "guarantee.json"),
-        ] {
-            let path = directory.join(name);
-            let current = text(file) + "\n";
-            if updates() {
-                std::fs::create_dir_all(&directory).unwrap();
-                std::fs::write(&path, &current).unwrap();
-            }
-            let committed = std::fs::read_to_string(&path).unwrap_or_default();
-            assert!(committed == current, "FAULTLINE_UPDATE=1 writes docs/schema/{name} again");
+        for file in File::value_variants() {
+            let name = file.to_possible_value().unwrap();
+            let path = format!("docs/schema/{}.json", name.get_name());
+            assert_current(&path, &format!("{:#}\n", of(*file)));
         }
     }
 
@@ -93,7 +124,7 @@ mod tests {
             let up = "../".repeat(name.components().count() - 1);
             let line = format!("# yaml-language-server: $schema={up}docs/schema/{schema}.json\n");
             let text = std::fs::read_to_string(&path).unwrap();
-            if updates() && !text.starts_with(&line) {
+            if updates_files() && !text.starts_with(&line) {
                 std::fs::write(&path, line + &text).unwrap();
                 continue;
             }

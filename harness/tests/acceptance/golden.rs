@@ -23,7 +23,7 @@ use std::process::{Command, Output, Stdio};
 
 use checker::analysis::{Judgement, Unknown};
 use checker::fingerprint::fingerprints;
-use test_support::{Place, RELEASES, repository, text, unpack_release};
+use test_support::{Place, RELEASES, repository, text, unpack_release, updates_files};
 
 const PROMPT: &str = "$ ";
 
@@ -36,7 +36,7 @@ fn stored_samples_give_the_results_of_their_golden_files() {
     let mut differences = String::new();
     for file in files {
         let current = transcript(&place, &std::fs::read_to_string(&file).unwrap());
-        if std::env::var_os("FAULTLINE_UPDATE").is_some() {
+        if updates_files() {
             std::fs::write(&file, &current).unwrap();
         }
         differences += &difference(&file, &place.file("current.txt", &current));

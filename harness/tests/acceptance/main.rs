@@ -14,6 +14,7 @@ mod recordings;
 mod reported;
 mod runs;
 mod schedule;
+mod schemas;
 mod search;
 mod sequences;
 mod starvation;

@@ -1,6 +1,7 @@
 //! Why an operation did not succeed. Clients record that in the field `cause`, because the text of
 //! an error is the server's, and may say anything.
 
+use schemars::JsonSchema;
 use strum::{EnumString, IntoStaticStr};
 
 use super::{History, Outcome, Shape, ValueId, View, strip_unframed};
@@ -12,8 +13,9 @@ pub const NOT_UNDERSTOOD: &str = "not understood: ";
 pub const ADAPTER_IS_STARTING: &str = "not sent: the adapter is still starting";
 
 /// The cause of a *fail* or an *info*.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr, JsonSchema)]
 #[strum(serialize_all = "kebab-case")]
+#[schemars(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Cause {
     /// The state of the object forbids the operation, as a held lock does. The system works.

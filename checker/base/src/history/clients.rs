@@ -7,21 +7,23 @@
 use std::fmt;
 
 use rustc_hash::FxHashMap;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::View;
 use crate::escape::name;
 
 /// Where a history file has an operation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Source {
+    /// The client, as the file calls it.
     pub client: Client,
     /// The line of its invocation.
     pub line: usize,
 }
 
 /// A client, as its history calls it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Client {
     /// A process, as Jepsen and Faultline record them.

@@ -2,17 +2,19 @@
 
 use std::fmt;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// An event: an invocation, its completion, or an action of the fault injector.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
     /// Position in the file, from 0. The order of lines is the order of events.
     pub index: u64,
     /// Nanoseconds of the one recorder's monotonic clock since the run began.
     pub time: u64,
     /// The client process or the fault injector.
+    #[schemars(schema_with = "process_schema")]
     pub process: Process,
     /// Invocation, or how the operation ended.
     #[serde(rename = "type")]
@@ -85,6 +87,10 @@ impl fmt::Display for Process {
     }
 }
 
+fn process_schema(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "anyOf": [{ "type": "integer", "minimum": 0 }, { "const": "nemesis" }] })
+}
+
 impl Serialize for Process {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
@@ -120,7 +126,7 @@ impl<'de> Deserialize<'de> for Process {
 }
 
 /// Invocation or completion, with Jepsen's meaning.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum EventType {
     /// The operation begins.
@@ -141,7 +147,7 @@ impl EventType {
 }
 
 /// The three lines of a fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Stage {
     /// The plan, before anything is done.

@@ -1,5 +1,5 @@
 //! Histories: what clients saw and what the fault injector did, as JSON lines
-//! (`docs/history-format.md`).
+//! (`docs/formats.md`).
 
 mod access;
 mod cause;

@@ -1,5 +1,5 @@
-//! The lines that describe faults (`docs/nemesis-lines.md`), for the harness that writes them and
-//! for everything that reads them.
+//! The lines that describe faults (`checker/base/src/nemesis/README.md`), for the harness that
+//! writes them and for everything that reads them.
 //!
 //! Each field that has a reader is declared here once. That gives a method to write it, and one of
 //! the same name to read it. Reading borrows from the history, and a field of another type is

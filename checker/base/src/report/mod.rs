@@ -11,6 +11,7 @@ mod warning;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -29,7 +30,7 @@ pub use crate::fingerprint;
 use crate::verdict::{DependencyReport, Verdict};
 
 /// The report of one check.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(from = "stored::Json", into = "stored::Json")]
 #[non_exhaustive]
 pub struct CheckReport {
@@ -83,7 +84,7 @@ pub struct Attachments {
 }
 
 /// One crash with two fingerprints, because its message also matches a pattern of `logs`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct LoggedCrash {
     /// The fingerprint of the exit.
     pub exit: String,
@@ -179,7 +180,7 @@ pub fn check_of(fingerprint: &str) -> &str {
 }
 
 /// A violation of a property, with its evidence.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Violation {
     /// What it has in common with the same bug in other runs. It never changes.

@@ -1,12 +1,13 @@
 //! An operation that a violation lists as evidence.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{Client, FIRST_PROCESS, Source, View};
 use crate::text::{cite, describe_operation, name};
 
 /// An operation in the evidence of a violation.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OperationReport {
     /// The process, as the checks number it.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Separates the parts of a signature in a fingerprint.
@@ -11,22 +12,24 @@ pub(super) const BETWEEN_PARTS: &str = " / ";
 const MESSAGES_MAX: usize = 8;
 
 /// A time in which some operations were not served.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Outage {
     /// The part of it that violates a limit.
     pub time: Range<u64>,
     /// When its operations began to fail. That may be long before the limit applied.
     pub began: u64,
+    /// What tells it from other outages.
     pub signature: Signature,
 }
 
 /// What the system and its clients said throughout an outage. Messages are masked.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Signature {
     /// Whether a healthy node claimed to lead. None if no roles are known.
     pub has_leader: Option<bool>,
     /// The lines that healthy nodes repeated, and never logged while the system served.
     pub lines: BTreeSet<String>,
+    /// The errors that clients got.
     pub errors: BTreeSet<String>,
 }
 

@@ -3,11 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Attachments, CheckReport, Fingerprint, Outage, Violation};
+use super::{
+    Attachments, CheckReport, Fingerprint, LoggedCrash, Outage, Violation, ViolationGroup,
+};
 use crate::history::Source;
 use crate::text::name;
 use crate::verdict::Verdict;
@@ -34,15 +37,73 @@ const SOURCES: &str = "sources";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub(super) struct Json {
+    /// The name of the check, such as `linearizable`.
     name: String,
+    /// The verdict of this check.
     verdict: Verdict,
+    /// What was checked, or why nothing could be, in one line.
     detail: String,
+    /// The violations of an invalid verdict, the most important first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     violations: Vec<Violation>,
+    /// Counts and measurements by name, and what only some checks report. A name that ends in `_ns`
+    /// has nanoseconds.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(schema_with = "figures_schema")]
     figures: BTreeMap<String, Value>,
+}
+
+/// Describes the figures that are no measurements.
+fn figures_schema(generator: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "additionalProperties": true,
+        "properties": {
+            (FINGERPRINTS): figure::<Vec<String>>(generator,
+                "The fingerprint of each violation, without the name of the check. It is absent \
+                 if each is its `summary` without the key, the time and the numbers."),
+            (GROUPS): figure::<Vec<ViolationGroup>>(generator,
+                "The violations by kind, if the check has counted more than it explains."),
+            (POSSIBLE_VIOLATION): figure::<bool>(generator,
+                "The check saw a violation that it could not attribute to the system."),
+            (EXCUSED): figure::<u64>(generator,
+                "The time that a slow host took from a deadline, if that explains the miss."),
+            (AFFECTED): figure::<Vec<String>>(generator,
+                "Of `host`: the checks that a slow host made unknown."),
+            (SKIPPED): figure::<Vec<CheckReport>>(generator,
+                "Of `skipped-checks`: the reports of the checks that the workload leaves out."),
+            (LOGGED_CRASHES): figure::<Vec<LoggedCrash>>(generator,
+                "Of `nodes-alive`: the crashes that `node-logs` reports too."),
+            (ALLOWED_ERRORS): figure::<Vec<String>>(generator,
+                "Of `commands`: the most common errors that the workload tolerated."),
+            (FAILED_HOOK): figure::<String>(generator,
+                "Of `faults-effective`: the first hook or fault command that failed."),
+            (UNKNOWN_OUTCOMES): figure::<Vec<String>>(generator,
+                "Of `faults-effective`: the faults whose hook may or may not have taken effect."),
+            (DOUBTS_SYSTEM_FILE): figure::<bool>(generator,
+                "Of `evidence`: a mistake in the system file may be why the run is unknown."),
+            (DAMAGED_FILES): figure::<BTreeMap<String, String>>(generator,
+                "Of `faults-effective`: the files that each power loss damaged, by its id."),
+            (NEVER_INJECTED): figure::<BTreeMap<u64, Vec<String>>>(generator,
+                "Of `faults-effective`: the faults of `one_of` that a rule never injected, by \
+                 the number of the rule."),
+            (FROM_INJECTED_STATUS): figure::<Vec<String>>(generator,
+                "The fingerprints that are violations only because a client took an injected \
+                 HTTP status for a refusal."),
+            (OUTAGES): figure::<Vec<Option<Outage>>>(generator,
+                "The outage of each violation, or null."),
+            (SOURCES): figure::<Vec<Vec<Option<Source>>>>(generator,
+                "For each violation, where the history file has each of its operations."),
+        }
+    })
+}
+
+fn figure<T: JsonSchema>(generator: &mut SchemaGenerator, description: &str) -> Schema {
+    let mut schema = generator.subschema_for::<T>();
+    schema.insert("description".into(), description.into());
+    schema
 }
 
 impl From<CheckReport> for Json {

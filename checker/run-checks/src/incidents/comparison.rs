@@ -4,13 +4,16 @@ use std::fmt;
 
 use checker_timeline::baseline::{Calm, RATE_PERIOD, Shortfall};
 use checker_timeline::host::Host;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Incident;
 use super::end::calms_between;
 
 /// Why the system after an incident was not compared with its baseline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum NotCompared {

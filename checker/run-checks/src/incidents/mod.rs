@@ -24,13 +24,14 @@ use checker_timeline::leaders::Leaders;
 use checker_timeline::outages::Timeline;
 use checker_timeline::shard_leaders::ShardLeaders;
 use checker_timeline::symptoms::Processes;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::comparison::NotCompared;
 use self::end::{End, Recovery};
 
 /// An entry of `incidents` in `verdict.json`. Times are nanoseconds since the run began.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Incident {
@@ -42,13 +43,13 @@ pub struct Incident {
     pub healed: Option<u64>,
     /// When the system served as before, if it did.
     pub recovered: Option<u64>,
-    /// For how long it served below its baseline before that, if that was two seconds or more.
+    /// For how long it served below its baseline before it recovered, if that was 2 s or more.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slow_ns: Option<u64>,
     /// Whether the system served again, but never got back to its baseline.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub degraded: bool,
-    /// What had not returned in either case.
+    /// With `slow_ns` or `degraded`: what had not returned, in words.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shortfall: Option<String>,
     /// Why it is not known whether the system got back to its baseline.
@@ -59,17 +60,18 @@ pub struct Incident {
     pub permanent: bool,
     /// The last node that was seen to lead before it.
     pub leader_before: Option<String>,
-    /// Whether that node went on running, cut off from a majority that could replace it.
+    /// Whether `leader_before` went on running, cut off from a majority that could replace it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub leader_isolated: bool,
-    /// Those that were elected in between, in order.
+    /// The nodes that were elected between `leader_before` and `leader_after`, in order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaders_between: Vec<String>,
-    /// The last one before the next incident, because polling may notice an election late.
+    /// The last leader before the next incident, because polling may notice an election late.
     pub leader_after: Option<String>,
     /// The longest time without an acknowledged write, if the clients write.
     pub write_gap_ns: Option<u64>,
-    /// The same for reads. They may stay away until after later incidents, and that time counts.
+    /// The longest time without a successful read, if the clients read. It may last until after
+    /// later incidents.
     pub read_gap_ns: Option<u64>,
     /// Whether no read succeeded after that time.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use checker_base::history::History;
 use checker_base::options::Options;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::stored::{RUN_FORMAT, read_run_json};
@@ -14,8 +15,9 @@ use crate::conditions::Premise;
 use crate::demands::Demands;
 
 /// All that the checker needs of `run.json`. `stored.rs` says where each field stands there.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(remote = "Self", deny_unknown_fields)]
+#[schemars(!remote, !deny_unknown_fields, transform = stored::nest_in_judge)]
 pub struct RunPlan {
     /// All nodes of the run.
     #[serde(default)]
@@ -60,7 +62,7 @@ impl RunPlan {
 }
 
 /// The evidence that a run needs to pass.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Expectations {
     /// The minimum number of successful operations of each kind.
@@ -93,7 +95,7 @@ pub struct Expectations {
 }
 
 /// How often a rule of the fault schedule can fire in a run, and how often it must.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RuleExpectation {
     /// Its place in the workload, from 1.
@@ -112,7 +114,7 @@ pub struct RuleExpectation {
 }
 
 /// A guarantee of a gate.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GuaranteePlan {
     /// Its name in the workload.
@@ -137,7 +139,7 @@ impl GuaranteePlan {
 }
 
 /// How much progress a run demands: `judge.expect.progress` of `run.json`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ProgressLimit {
     /// The longest time without a success while the premise holds, in nanoseconds.
@@ -148,7 +150,7 @@ pub struct ProgressLimit {
 }
 
 /// The checks that a run skips: the object `skipped` of `run.json`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Skipped {
     /// Their names.

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use checker_base::bounded_file::read_bytes;
 use checker_base::encoding::decode_to_string;
+use schemars::Schema;
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::RunPlan;
 use super::upgrade::upgrade;
@@ -75,6 +76,22 @@ impl<'de> Deserialize<'de> for RunPlan {
     }
 }
 
+/// Gives the derived schema of a plan the shape in which the plan is stored.
+pub(super) fn nest_in_judge(schema: &mut Schema) {
+    let Some(Value::Object(mut judge)) = schema.remove("properties") else { return };
+    let mut run = Map::new();
+    move_fields(&mut judge, &mut run);
+    let judge = json!({
+        "description": "How to check the run. It is all that `faultline check` needs of this file.",
+        "type": "object",
+        "properties": judge,
+        "required": ["model", "checks"],
+    });
+    run.insert(JUDGE.into(), judge);
+    schema.insert("properties".into(), run.into());
+    schema.insert("required".into(), json!([JUDGE]));
+}
+
 fn move_fields(from: &mut Map<String, Value>, to: &mut Map<String, Value>) {
     for name in BESIDE_JUDGE {
         to.extend(from.remove_entry(name));
@@ -83,8 +100,6 @@ fn move_fields(from: &mut Map<String, Value>, to: &mut Map<String, Value>) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -135,8 +135,8 @@ impl FaultInjector {
         newest.and_then(|status| status.members).or_else(|| self.last_members.clone())
     }
 
-    /// Records the conditions (`docs/nemesis-lines.md`) if they have changed. The check `progress`
-    /// uses them.
+    /// Records the conditions (`checker/base/src/nemesis/README.md`) if they have changed. The
+    /// check `progress` uses them.
     pub(crate) fn note_conditions(&mut self) {
         let running = self.system.cluster.running();
         self.lost.send_modify(|lost| lost.retain(|node| !running.contains(node)));

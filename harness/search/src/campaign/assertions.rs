@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use faultline_base::sanitize;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The most assertions that a summary lists.
 const LISTED_MAX: usize = 30;
 
 /// In how many runs each assertion was reached, by its message.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct Assertions(BTreeMap<String, u64>);
 
 impl Assertions {

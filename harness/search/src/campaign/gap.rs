@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use checker::coverage::situations;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::record::Record;
@@ -12,10 +13,11 @@ use super::record::Record;
 const DURING: &str = " during ";
 
 /// Situations that no run reached. Bugs that need them were not looked for.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Gap {
     /// The kind of fault during which they were not reached. None if they never were.
     pub(crate) during: Option<String>,
+    /// The names of the situations.
     pub(crate) situations: Vec<String>,
 }
 

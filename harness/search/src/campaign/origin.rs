@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 
 use faultline_base::console::counted;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::inventory::{Hashes, Inventory};
@@ -14,17 +15,21 @@ use crate::runner::Build;
 const NAMED_MAX: usize = 4;
 
 /// One start of a campaign or a search, on one machine.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Origin {
     /// The time, as in RFC 3339. It comes first, so that the latest origin is the greatest.
     pub started: String,
+    /// The name of the machine.
     pub host: String,
+    /// The part of the work that it had.
     pub shard: Shard,
+    /// The first seed of all shards.
     pub first_seed: u64,
-    /// None if only the time limits the seeds.
+    /// The last seed, or none if only the time limits the seeds.
     pub last_seed: Option<u64>,
-    /// The version of Faultline, and the commit from which it was built.
+    /// The version of Faultline.
     pub faultline: String,
+    /// The commit from which Faultline was built.
     pub commit: Option<String>,
     #[serde(flatten)]
     pub build: Build,

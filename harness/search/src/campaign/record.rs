@@ -11,13 +11,16 @@ use checker::report::{CheckReport, LoggedCrash, Warning};
 use checker::run_checks::{availability, commands};
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::runner::{Attempt, RUNS, Run, RunPlan, RunResult};
 
 /// The result of a run, from the best to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum RunOutcome {
     Valid,
@@ -28,9 +31,9 @@ pub enum RunOutcome {
 }
 
 /// A run in one line.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Record {
-    /// Comes first, so that the worst record of a run is the greatest.
+    /// The result. It comes first, so that the worst record of a run is the greatest.
     pub outcome: RunOutcome,
     #[serde(flatten)]
     pub plan: RunPlan,
@@ -54,13 +57,13 @@ pub struct Record {
     /// Availability, latencies and operations. A name ends with its unit.
     #[serde(rename = "figures", default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metrics: BTreeMap<String, u64>,
-    /// The mutation score of the run ([`checker::mutation`]), by the kind of mutant.
+    /// The mutation score of the run, by the kind of mutant.
     #[serde(rename = "notices", default, skip_serializing_if = "BTreeMap::is_empty")]
     pub mutation_scores: BTreeMap<String, Noticed>,
     /// The kinds of faults that had an effect.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub faults: BTreeSet<String>,
-    /// The situations that the run reached ([`checker::coverage`]).
+    /// The situations that the run reached, as in `coverage` of its `run.json`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<String>,
     /// Whether the run reached each SDK assertion, by its message.
@@ -70,6 +73,7 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "recording")]
     pub run_directory: Option<PathBuf>,
+    /// The warnings of the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
     /// The attempts before this one.

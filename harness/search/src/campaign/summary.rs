@@ -8,6 +8,7 @@ use checker::mutation::{self, Mutation, Noticed};
 use checker::verdict::ExitCode;
 use faultline_base::sanitize;
 use faultline_spec::shipped;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::assertions::Assertions;
@@ -28,10 +29,13 @@ const FORMAT: u32 = 1;
 const CONFIDENCE: f64 = 0.95;
 
 /// The content of `campaign.json`.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Summary {
+    /// The version of the format.
     format: u32,
+    /// The exit code of the command that wrote the file.
     #[serde(serialize_with = "exit_code_number")]
+    #[schemars(with = "u8")]
     pub exit_code: ExitCode,
     /// The number of runs by result.
     #[serde(rename = "trials")]
@@ -65,6 +69,7 @@ pub struct Summary {
     pub notes: Vec<String>,
     /// The situations that no run reached.
     pub never: Vec<Gap>,
+    /// In how many runs each SDK assertion was reached, by its message.
     #[serde(skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,
     /// The combined mutation score of the runs without a violation, by the kind of mutant.
@@ -82,13 +87,18 @@ pub struct Summary {
 }
 
 /// Numbers of runs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Counts {
+    /// The runs that passed.
     pub valid: u64,
+    /// The runs with a violation that is not known.
     pub violation: u64,
+    /// The runs with only known violations.
     pub known: u64,
+    /// The runs whose verdict is unknown.
     #[serde(rename = "undecided")]
     pub unknown: u64,
+    /// The runs that failed themselves, and have no verdict.
     pub failed: u64,
     /// Planned runs without a result.
     pub missing: u64,
@@ -107,8 +117,9 @@ pub struct Counts {
 }
 
 /// Runs with the same cause.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Group {
+    /// The fingerprint, the reason or the warning that they share.
     pub cause: String,
     /// How many runs had it.
     #[serde(rename = "trials")]

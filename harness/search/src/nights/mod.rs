@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use checker::report::Warning;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::night::{Night, Tested};
@@ -33,7 +34,7 @@ pub struct Column {
 }
 
 /// The failures of a result and of the nights before it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Nights {
     /// The earlier results, the oldest first.
     pub nights: Vec<Tested>,
@@ -47,23 +48,27 @@ pub struct Nights {
     pub unreadable: Vec<String>,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Failure {
+    /// What failed.
     pub fingerprint: String,
+    /// How it compares with the earlier results.
     pub status: Status,
     /// Whether `--allow-known` accepts it.
     pub accepted: bool,
-    /// How many runs had it in this result, and in all.
+    /// How many runs had it in this result.
     pub runs: u64,
+    /// How many runs had it in all results.
     pub all_runs: u64,
-    /// The same for each of [`Nights::columns`].
+    /// How many runs had it in each of [`Nights::columns`].
     #[serde(skip)]
     pub by_night: Vec<u64>,
     /// For a warning: its message in one of the runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
-    /// The first and the last result that had it.
+    /// The first result that had it.
     pub first: Tested,
+    /// The last result that had it.
     pub last: Tested,
     /// How many runs of its workloads have passed since, on other builds.
     pub passes: u64,
@@ -73,7 +78,7 @@ pub struct Failure {
     pub run: Option<PathBuf>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
     /// No earlier night had it, and no line of `--allow-known` names it.
@@ -87,10 +92,11 @@ pub enum Status {
 }
 
 /// The JSON of a summary, with the comparison if there is one.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub struct Compared<'a, Summary> {
     #[serde(flatten)]
     pub summary: &'a Summary,
+    /// With `merge --earlier`: the comparison with earlier results.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier: Option<&'a Nights>,
 }

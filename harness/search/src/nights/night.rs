@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use checker::run_checks::warnings;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Column, name_of};
@@ -43,11 +44,13 @@ pub struct Night {
 }
 
 /// When a result began, and with which build, if that is known.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Tested {
     /// The name of its directory.
     pub name: String,
+    /// When it began, as in RFC 3339.
     pub started: Option<String>,
+    /// The build that it has tested.
     pub build: Option<Build>,
 }
 

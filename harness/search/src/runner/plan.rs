@@ -6,23 +6,27 @@ use std::path::PathBuf;
 use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
 use faultline_os::processes::sha256;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How much of the name of a workload is in the name of a directory, in characters.
 const NAME_MAX: usize = 40;
 
 /// The inputs of a run.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct RunPlan {
     /// The workload file.
     pub workload: PathBuf,
+    /// The seed of the run.
     pub seed: u64,
     #[serde(flatten)]
     pub variant: Variant,
 }
 
 /// What a run changes of the workload and of the system under test.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub struct Variant {
     /// The planted bug (`--plant`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,7 +52,7 @@ pub struct Variant {
 }
 
 /// One build of the system under test. The results of another one never count for it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Build {
     /// The fingerprint of the system.
     pub system: String,

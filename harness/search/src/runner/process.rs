@@ -22,6 +22,7 @@ use faultline_os::ledger::cleanup;
 use faultline_os::processes::{OURSELVES, fingerprint, guarded};
 use faultline_os::resources::{self, Resource};
 use rustix::process::{Pid, Signal, kill_process};
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -74,10 +75,11 @@ pub struct Run {
 }
 
 /// An attempt that lacked evidence on a slow host, and was repeated.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Attempt {
     /// Why it was unknown.
     pub reason: String,
+    /// How long it took, in milliseconds.
     pub took_ms: u64,
     /// The check that gave the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]

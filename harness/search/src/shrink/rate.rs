@@ -6,9 +6,11 @@ use std::fmt;
 pub(super) const HITS: u32 = 3;
 
 /// How often a violation reproduced.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 pub struct Rate {
+    /// The runs that had the violation.
     pub hits: u32,
+    /// All runs.
     pub runs: u32,
 }
 

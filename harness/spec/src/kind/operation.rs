@@ -1,4 +1,4 @@
-//! The operations of clients, in the terms of the history (`docs/history-format.md`).
+//! The operations of clients, in the terms of the history (`docs/formats.md`).
 
 use std::time::Duration;
 

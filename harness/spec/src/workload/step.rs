@@ -73,7 +73,11 @@ impl<'de> Deserialize<'de> for Lasts {
     }
 }
 
-schema!(Lasts, |_| json_schema!({ "type": "string", "pattern": "^([0-9]+(ms|s|m)|ever)$" }));
+schema!(Lasts, |_| json_schema!({
+    "title": "duration or `ever`",
+    "type": "string",
+    "pattern": "^([0-9]+(ms|s|m)|ever)$"
+}));
 
 /// How many of its faults a step injects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

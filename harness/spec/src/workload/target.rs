@@ -89,6 +89,7 @@ impl Part {
 }
 
 schema!(Target, |_| json_schema!({
+    "title": "target",
     "anyOf": [
         {
             "enum": [

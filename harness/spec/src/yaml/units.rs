@@ -119,7 +119,10 @@ fn decimal(text: &str) -> Option<f64> {
 /// Defines a type for `#[serde(with = "units::…")]`. It parses a value from the text of a workload,
 /// formats it so that it parses to the same value, and has the schema of the text.
 macro_rules! unit {
-    ($(#[$doc:meta])* $name:ident: $type:ty, $pattern:literal, $parse:expr, $write:expr) => {
+    (
+        $(#[$doc:meta])*
+        $name:ident: $type:ty, $title:literal, $pattern:literal, $parse:expr, $write:expr
+    ) => {
         $(#[$doc])*
         pub struct $name;
 
@@ -139,13 +142,16 @@ macro_rules! unit {
             }
         }
 
-        schema!($name, |_| json_schema!({ "type": "string", "pattern": $pattern }));
+        schema!($name, |_| {
+            json_schema!({ "title": $title, "type": "string", "pattern": $pattern })
+        });
     };
 }
 
 unit!(
     /// A duration.
     DurationText: Duration,
+    "duration",
     "^[0-9][0-9. ]*[A-Za-z][0-9. A-Za-z]*$",
     parse_duration,
     duration_words
@@ -153,6 +159,7 @@ unit!(
 unit!(
     /// An optional duration (with `#[serde(default)]`).
     SomeDurationText: Option<Duration>,
+    "duration",
     "^[0-9][0-9. ]*[A-Za-z][0-9. A-Za-z]*$",
     |text: &str| parse_duration(text).map(Some),
     |value: Option<Duration>| duration_words(value.unwrap_or_default())
@@ -160,6 +167,7 @@ unit!(
 unit!(
     /// A percentage.
     ShareText: f64,
+    "percentage",
     "^[0-9.]+ *%$",
     parse_percent,
     percent_words
@@ -167,6 +175,7 @@ unit!(
 unit!(
     /// A rate of operations.
     RateText: f64,
+    "rate",
     "^[0-9.]+ */ *[A-Za-z]+$",
     parse_rate,
     |rate: f64| format!("{rate}/s")
@@ -174,6 +183,7 @@ unit!(
 unit!(
     /// An optional size (with `#[serde(default)]`).
     SomeBytesText: Option<u64>,
+    "size",
     "^[0-9.]+ *([KkMmGg]i?)?[Bb]$",
     |text: &str| parse_bytes(text).map(Some),
     |value: Option<u64>| bytes_words(value.unwrap_or_default())
@@ -181,6 +191,7 @@ unit!(
 unit!(
     /// An optional bandwidth (with `#[serde(default)]`).
     SomeByteRateText: Option<u64>,
+    "bandwidth",
     "^[0-9.]+ *([KkMmGg]i?)?[Bb] */ *s(ec)?$",
     |text: &str| parse_byte_rate(text).map(Some),
     |value: Option<u64>| format!("{}/s", bytes_words(value.unwrap_or_default()))
@@ -262,7 +273,11 @@ impl<'de> Deserialize<'de> for Window {
     }
 }
 
-schema!(Window, |_| json_schema!({ "type": "string", "pattern": "^[0-9].*[.][.].+$" }));
+schema!(Window, |_| json_schema!({
+    "title": "range of times",
+    "type": "string",
+    "pattern": "^[0-9].*[.][.].+$"
+}));
 
 fn parse_window(text: &str) -> Result<Window, String> {
     let Some((start, end)) = text.split_once("..") else {

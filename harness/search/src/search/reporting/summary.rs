@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use checker::report::with_outage_signature;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
 
@@ -29,24 +30,36 @@ const MISSED_MAX: usize = 10;
 const NOT_MINIMIZED: &str = "A known line with `needs:` accepts no finding that has only \
     `seen with:`, because its cause may be another. --resume with more --time may minimize it.";
 
-#[derive(Clone, Debug, Serialize)]
+/// The content of `search.json`.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Summary {
+    /// The version of the format.
     pub format: u32,
+    /// The name of the system under test.
     pub system: String,
+    /// The seed of the search.
     pub seed: u64,
+    /// The exit code of the command that wrote the file.
     #[serde(serialize_with = "exit_code_number")]
+    #[schemars(with = "u8")]
     pub exit_code: ExitCode,
     /// What the exit code rests on.
     pub conclusion: String,
+    /// For how long it has searched.
     pub seconds: f64,
+    /// The number of runs.
     pub runs: u64,
     /// How often a scenario was played completely, in a run with a verdict.
     pub scenarios: u64,
     /// The fraction of the runs' time before their first operation.
     pub starting: f64,
+    /// What the search has measured about the system, in words.
     pub learned: String,
+    /// An entry for each variant of each finding.
     pub findings: Vec<Finding>,
+    /// Signs of bugs that break no stated guarantee.
     pub suspicions: Vec<Note>,
+    /// What was played, for each family of scenarios.
     pub coverage: Vec<Coverage>,
     /// The values that clusters had, by their key in a workload.
     pub setups: BTreeMap<String, Vec<String>>,
@@ -58,6 +71,7 @@ pub struct Summary {
     pub gaps: Vec<String>,
     /// What it has left out, each with the reason.
     pub skipped: BTreeSet<String>,
+    /// In how many runs each SDK assertion was reached, by its message.
     #[serde(skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,
     /// The seconds of all runs, by what they were spent on.
@@ -70,16 +84,18 @@ pub struct Summary {
 }
 
 /// A violation, with the faults that it needs.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Finding {
     /// What was violated. Reports show those with the same title as variants of one finding.
     pub title: String,
+    /// What identifies it across runs, as `--allow-known` matches it.
     pub fingerprint: String,
     /// Its own title. Unlike the fingerprint, that tells a loss of data from other stale reads.
     #[serde(skip)]
     pub symptom: String,
     /// The fingerprints that come with it.
     pub also: BTreeSet<String>,
+    /// What is wrong, in one sentence.
     pub summary: String,
     /// The steps of its explanation, as the report of its run has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -89,6 +105,7 @@ pub struct Finding {
     pub is_outage: bool,
     /// Whether `--allow-known` lists it.
     pub known: bool,
+    /// The faults that cause it, in words.
     pub needs: String,
     /// When it was first seen, in seconds since the search began.
     pub first_seconds: f64,
@@ -104,31 +121,37 @@ pub struct Finding {
     pub workload: String,
     /// A run with it. All paths are within the directory of the search.
     pub run: Option<PathBuf>,
-    /// The files that the caller has written, and the command that runs the workload.
+    /// The file with that workload.
     pub workload_file: Option<PathBuf>,
+    /// The bundle with which others can reproduce it.
     pub bundle: Option<PathBuf>,
+    /// The command that runs the workload.
     pub command: Option<String>,
 }
 
 /// Events of one kind.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Note {
+    /// What happened.
     pub text: String,
     /// The steps that explain an outage.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub explanation: Vec<String>,
+    /// How often it happened.
     pub count: u64,
     /// A run with the first of them.
     pub run: Option<PathBuf>,
-    /// The command that repeats that run. The caller adds it to suspicions.
+    /// Of a suspicion: the command that repeats that run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
 }
 
 /// The scenarios of one family.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct Coverage {
+    /// The name of the family.
     pub family: &'static str,
+    /// The number of its scenarios.
     pub scenarios: u64,
     /// The number of scenarios that were played completely at least once.
     pub played: u64,
@@ -143,7 +166,7 @@ pub struct Coverage {
     pub results: BTreeMap<String, ScenarioResult>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ScenarioResult {
     /// A violation happened during it, or in a part of its run that includes it.

@@ -156,6 +156,7 @@ pub struct Amount {
 }
 
 schema!(Amount, |_| json_schema!({
+    "title": "signed duration",
     "type": "string",
     "pattern": "^[+-]?[0-9]+[0-9. A-Za-z]*[A-Za-z]( *\\.\\. *[+-]?[0-9]+[0-9. A-Za-z]*[A-Za-z])?$"
 }));

@@ -191,6 +191,7 @@ impl From<Positions> for Value {
 }
 
 faultline_base::schema!(Positions, |_| json_schema!({
+    "title": "integer or range",
     "anyOf": [
         { "type": "integer", "minimum": 1 },
         { "type": "string", "pattern": r"^[0-9]+ *\.\. *[0-9]+$" },

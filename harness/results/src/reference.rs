@@ -119,6 +119,11 @@ impl Entry {
     }
 }
 
+/// The heading of warnings and notes, which are no [`Group`] of `faultline list`.
+pub const WARNINGS: &str = "Warnings and notes";
+const TERMS: &str = "Terms";
+const MANUAL: &str = "Manual";
+
 /// Terms of the field, each with the names of the entries that explain it.
 const SYNONYMS: &[(&[&str], &[&str])] = &[
     (&["crash"], &["kill", "power_loss", nodes_alive::NAME]),
@@ -136,8 +141,8 @@ const SYNONYMS: &[(&[&str], &[&str])] = &[
 /// Returns every entry with its heading.
 pub fn entries() -> Vec<(&'static str, Entry)> {
     let others = [
-        ("Warnings and notes", WarningKind::current().map(warning).collect()),
-        ("Terms", manual::terms()),
+        (WARNINGS, WarningKind::current().map(warning).collect()),
+        (TERMS, manual::terms()),
         ("Keys of workloads", keys::<Workload>()),
         ("Keys of system files", keys::<SystemFile>()),
     ];
@@ -152,12 +157,13 @@ pub fn lookup(term: &str, entries: &[(&'static str, Entry)]) -> Vec<(&'static st
     let names: Vec<&str> = synonyms.flat_map(|(_, names)| *names).copied().collect();
     let matches = |name: &str| is_term(&name) || names.contains(&name);
     let found = entries.iter().filter(|(_, entry)| matches(&entry.name)).cloned();
-    let found: Vec<_> = found.chain(repeat("Manual").zip(manual::pages(term))).collect();
-    if !found.is_empty() {
+    let found: Vec<_> = found.chain(repeat(MANUAL).zip(manual::pages(term))).collect();
+    // A word of the manual, such as `fail`, must not hide a key of that name.
+    if found.iter().any(|(title, _)| ![TERMS, MANUAL].contains(title)) {
         return found;
     }
     let keys = inner_keys(term, entries);
-    if keys.is_empty() { deep_words(term) } else { keys }
+    [found, if keys.is_empty() { deep_words(term) } else { keys }].concat()
 }
 
 /// Returns the keys and values of this name anywhere in a file, such as the event `served`.
@@ -457,6 +463,13 @@ mod tests {
     }
 
     #[test]
+    fn term_of_the_glossary_does_not_hide_a_key() {
+        let found = lookup("healthy", &entries());
+        let names = Vec::from_iter(found.iter().map(|(_, entry)| &entry.name));
+        assert_eq!(names, ["healthy", "recover.healthy"]);
+    }
+
+    #[test]
     fn every_name_is_explained() {
         let names = |group: Group| -> Vec<String> {
             let entries = group.entries();
@@ -506,8 +519,7 @@ mod tests {
         let entries = entries();
         for kind in WarningKind::current() {
             let found = lookup(kind.name(), &entries);
-            let is_explained =
-                |(title, it): &(_, Entry)| *title == "Warnings and notes" && it.text.len() > 10;
+            let is_explained = |(title, it): &(_, Entry)| *title == WARNINGS && it.text.len() > 10;
             assert!(found.iter().any(is_explained), "{kind:?} needs a doc comment");
         }
     }
@@ -539,6 +551,9 @@ mod tests {
             ("digest", "digest"),
             ("histories", "history"),
             ("swarm", "swarm"),
+            ("gap,gaps", "gap"),
+            ("calm", "calm"),
+            ("grace-period", "grace period"),
             ("compose,Docker Compose", "docs/compose.md"),
         ] {
             for term in terms.split(',') {

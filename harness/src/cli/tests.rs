@@ -1,7 +1,11 @@
-//! The help of all commands as a page of the documentation, and the usage errors.
+//! The help of all commands as a page of the documentation, and the usage errors. The modules
+//! generate the other reference pages.
+
+mod keys;
+mod limits;
+mod names;
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use clap::{Arg, Command, CommandFactory, Parser};
 
@@ -99,6 +103,15 @@ fn trimmed(text: &str) -> String {
     lines.join("\n")
 }
 
+/// Wraps Markdown as the manual does. Lines after the first begin with `indent`.
+fn wrapped(text: &str, indent: &str) -> String {
+    let options = textwrap::Options::new(COLUMNS)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(&text.trim_end().replace("\n\n", " ").replace('\n', " "), options) + "\n"
+}
+
 /// `flags.txt` has a line for each subcommand, as in `kv members set --learners --voters`.
 #[test]
 fn every_flag_of_the_last_manual_is_accepted() {
@@ -123,12 +136,7 @@ fn committed_page_is_current() {
     let mut page = Page::default();
     page.add(&grouped(Cli::command()), "");
     let current = format!("{INTRODUCTION}{}\n", page.text.trim_end());
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/commands.md");
-    if std::env::var_os("FAULTLINE_UPDATE").is_some() {
-        std::fs::write(&path, &current).unwrap();
-    }
-    let committed = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(committed == current, "FAULTLINE_UPDATE=1 writes docs/commands.md again");
+    test_support::assert_current("docs/commands.md", &current);
 }
 
 #[test]

@@ -3,8 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use checker::report::WarningKind;
-
 use crate::{crates, workspace};
 
 #[test]
@@ -41,23 +39,6 @@ fn files_that_the_documents_name_exist() {
         let missing: Vec<_> =
             code(&text).filter(is_path).filter(|path| !workspace().join(path).exists()).collect();
         assert!(missing.is_empty(), "{document} names files that do not exist: {missing:?}");
-    }
-}
-
-#[test]
-fn manual_has_every_check() {
-    let manual = read("docs/names.md");
-    for name in checker::analysis::check_names() {
-        let is_there = manual.contains(&format!("`{name}`"));
-        assert!(is_there, "{name} is missing in docs/names.md");
-    }
-}
-
-#[test]
-fn manual_has_every_warning() {
-    let manual = read("docs/names.md");
-    for name in WarningKind::current().map(WarningKind::name) {
-        assert!(manual.contains(&format!("`{name}`")), "{name} is missing in docs/names.md");
     }
 }
 

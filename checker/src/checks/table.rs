@@ -61,7 +61,7 @@ pub(super) enum When {
     Always(&'static str),
 }
 
-const LOOK_UP: &str = "look the reason up in docs/troubleshooting.md";
+const LOOK_UP: &str = "look the reason up in docs/debugging.md";
 const RUN_LONGER: &str = "run longer, or repeat with --retries";
 const SUSPECT_NODE: &str = "this may be a bug: read the log of that node";
 

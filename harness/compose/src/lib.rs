@@ -1,4 +1,4 @@
-//! Converts a Compose file into a system file (`docs/compose.md`).
+//! Converts a Compose file into a system file (`docs/images.md#start-from-a-compose-file`).
 //!
 //! `project` loads the files as Compose does, `service` reads the keys of each service, `cluster`
 //! groups services into roles, and `output` writes the text. Readers remove each key that they

@@ -33,7 +33,7 @@ const DEFAULT_LAST_SEED: u64 = 10;
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct CampaignArguments {
-    /// A campaign file (docs/campaigns.md), or workload files, directories, or patterns such as
+    /// A campaign file (docs/ci.md#campaigns), or workload files, directories, or patterns such as
     /// 'workloads/**/*.yaml'
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,

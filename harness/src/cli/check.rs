@@ -47,10 +47,10 @@ pub(super) struct CheckArguments {
     #[command(flatten)]
     _deny_warnings: DenyWarnings,
     /// Check a history while it is being written, until the first violation, its end, or Ctrl-C
-    /// (docs/online.md)
+    /// (docs/histories.md#online-checking)
     #[arg(long)]
     follow: bool,
-    /// Skip `notices`, the mutation testing of a valid history (docs/run-checks.md)
+    /// Skip `notices`, the mutation testing of a valid history (docs/checks.md)
     #[arg(long)]
     no_notices: bool,
     #[command(flatten)]

@@ -64,7 +64,7 @@ impl ClusterArguments {
         if !load::is_file(&self.system) && self.system.contains(':') {
             return Err(usage(format!(
                 "to run the image `{}`, name it in a Compose file \
-                 (docs/fixtures.md#an-image-or-a-compose-file)",
+                 (docs/images.md#use-a-compose-file-directly)",
                 self.system
             )));
         }

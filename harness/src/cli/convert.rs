@@ -22,8 +22,9 @@ use super::{Exit, usage, usage_in_lines};
 pub(super) struct ConvertArguments {
     /// A history in any supported format, optionally compressed, or a run directory
     input: PathBuf,
-    /// Output format: json, edn, jepsen-log, porcupine or parquet (docs/convert.md). Defaults to
-    /// the output's extension: .jsonl .edn .log .txt .parquet
+    /// Output format: json, edn, jepsen-log, porcupine or parquet
+    /// (docs/histories.md#convert-a-history). Defaults to the output's extension: .jsonl .edn .log
+    /// .txt .parquet
     #[arg(long, value_name = "FORMAT")]
     to: Option<Target>,
     /// Output file [default: standard output]

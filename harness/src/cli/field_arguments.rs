@@ -14,7 +14,7 @@ pub(super) struct FieldArguments {
     /// repeatable
     #[arg(long = "field", value_name = "MEANING=NAME")]
     fields: Vec<String>,
-    /// YAML file that says what the records of the history mean (docs/maps.md)
+    /// YAML file that says what the records of the history mean (docs/histories.md#maps)
     #[arg(long, value_name = "FILE", conflicts_with = "fields")]
     map: Option<PathBuf>,
 }

@@ -85,7 +85,7 @@ pub(super) fn explain_shared_network(workload: &Workload, is_start_failure: bool
     if is_start_failure && !AssumedMissing::default().has_switch() {
         err!(
             "faultline: without namespaces, a node gets only the files that its arguments name. If \
-             it misses one, name its files with `{{{{ here }}}}` (docs/system-nodes.md#the-projects-files)"
+             it misses one, name its files with `{{{{ here }}}}` (docs/system-files.md#the-projects-files)"
         );
     }
     if system.links != Some(LinkKind::Proxy) || !is_start_failure {

@@ -78,7 +78,7 @@ impl MergeArguments {
             err!(
                 "faultline: the shards ran different workloads, binaries or settings, so they do \
                  not complete each other. If only some machines allow namespaces, give all shards \
-                 the same --set system.links (docs/campaigns.md#several-machines)"
+                 the same --set system.links (docs/ci.md#several-machines)"
             );
         }
         if errors.is_empty() && !self.output.json(&compared) {

@@ -22,7 +22,8 @@ pub(super) struct ModelArguments {
     /// (docs/objects.md) [default: guessed from the operations]
     #[arg(long, value_name = "MODEL|FILE", value_parser = ChoiceParser)]
     pub(super) model: Option<ModelChoice>,
-    /// Consistency model that transactions must satisfy (docs/consistency.md)
+    /// Consistency model that transactions must satisfy
+    /// (docs/checks.md#transactions-and-isolation-levels)
     #[arg(long, value_name = "MODEL", default_value = "strict-serializable")]
     pub(super) consistency: Consistency,
     /// Options of the check (docs/checks.md): '{"negative_balances":true}'

@@ -41,7 +41,7 @@ pub(super) struct UpArguments {
     /// If the run passes, compress its files and delete its nodes' data
     #[arg(long)]
     compress: bool,
-    /// Print the nodes and their ports too, as JSON (docs/fixtures.md)
+    /// Print the nodes and their ports too, as JSON (docs/on-demand.md#from-a-test-fixture)
     #[arg(long)]
     json: bool,
     /// Be the harness in the background, for this owner

@@ -32,7 +32,7 @@
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "only the tracer uses it"))]
 
 #[cfg(not(target_os = "linux"))]
-compile_error!("Faultline needs Linux: see docs/macos.md");
+compile_error!("Faultline needs Linux: see docs/install.md#macos-and-windows");
 
 #[cfg(target_arch = "x86_64")]
 mod calls;

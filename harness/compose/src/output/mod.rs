@@ -61,7 +61,7 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn write_head(&self, text: &mut Text, warnings: &[String]) {
-        text.comment("Converted from a Compose file. docs/compose.md explains what is left to do.");
+        text.comment("Converted from a Compose file. docs/images.md#start-from-a-compose-file explains what is left to do.");
         warnings.iter().for_each(|warning| text.comment(&format!("Note: {warning}.")));
         write_ignored(text, &self.cluster.ignored);
         self.todos().iter().for_each(|todo| text.todo(todo, ""));
@@ -169,7 +169,7 @@ impl Writer<'_> {
             });
         }
         text.todo(
-            "say how clients read and write. docs/system-clients.md also has commands, adapters, \
+            "say how clients read and write. docs/system-files.md#clients also has commands, adapters, \
              and built-in clients for Redis, PostgreSQL and MySQL",
             &include_str!("clients.yaml").replace("PORT", &port.unwrap_or(8000).to_string()),
         );

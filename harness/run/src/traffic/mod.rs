@@ -1,4 +1,4 @@
-//! The record of what an application sent and got (`docs/traffic.md`).
+//! The record of what an application sent and got (`docs/failover.md#the-rule-of-recovery`).
 //!
 //! A tap copies the packets at the application's end of the network, after the faults have had
 //! their effect. `record.rs` reads them once, into *operations*, and three questions are put to

@@ -161,8 +161,14 @@ schema!(GapMax, |generator| {
 
 schema!(Progress, |generator| {
     let within = generator.subschema_for::<Time>();
-    let premise = json_schema!({ "enum": ["majority", "one_voter"] });
-    let of = json_schema!({ "enum": ["operations", "writes"] });
+    let premise = json_schema!({
+        "enum": ["majority", "one_voter"],
+        "description": "What must be healthy for progress to be expected. Default `majority`."
+    });
+    let of = json_schema!({
+        "enum": ["operations", "writes"],
+        "description": "Whose success counts as progress. Default `writes`."
+    });
     json_schema!({
         "anyOf": [
             within,

@@ -40,7 +40,7 @@ pub(super) struct NewArguments {
     #[arg(long, requires = "client")]
     no_leader: bool,
     /// Write a system file for the services of this Compose file, instead of a workload
-    /// (docs/compose.md); repeat it for override files
+    /// (docs/images.md#start-from-a-compose-file); repeat it for override files
     #[arg(
         long,
         value_name = "COMPOSE",

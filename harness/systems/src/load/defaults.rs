@@ -10,7 +10,7 @@ use crate::system_file::file::SystemFile;
 const NODES: u32 = 3;
 
 const UNKNOWN_LEADER: &str = "its faults may have missed the leader, because the system file does \
-    not say which node leads: add a `leader` probe (docs/probes.md), or `leader: none`";
+    not say which node leads: add a `leader` probe (docs/system-files.md#probes), or `leader: none`";
 
 /// Fills in what the workload leaves open, and adapts its rules to the system.
 pub(super) fn complete(workload: &mut Workload, map: &Node) {

@@ -98,7 +98,7 @@ impl MaelstromDraft {
     pub fn text(&self) -> String {
         let name = self.workload.to_possible_value().expect("every workload has a name");
         format!(
-            "# Written by `faultline maelstrom`; docs/workloads.md explains every key.\n\
+            "# Written by `faultline maelstrom`; docs/workload-keys.md explains every key.\n\
              name: {}\nsystem: {}\nclients: {}\nworkload: {}\nduration: {}s\n{}{}",
             name.get_name(),
             in_braces(self.system()),

@@ -231,7 +231,7 @@ impl System for Maelstrom {
 
     fn ready_hint(&self) -> String {
         "The first line that a node reads is an `init` message, and it must respond with \
-         `init_ok` (docs/maelstrom.md)"
+         `init_ok` (docs/from-jepsen.md#maelstrom-and-gossip-glomers)"
             .into()
     }
 

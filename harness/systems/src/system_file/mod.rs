@@ -338,7 +338,7 @@ impl System for SystemFromFile {
                 ""
             };
         format!(
-            "`ready` in the system file defines when a node is ready (docs/probes.md). The \
+            "`ready` in the system file defines when a node is ready (docs/system-files.md#probes). The \
              last response was: {description}{advice}{}",
             self.nodes.image_hint()
         )

@@ -379,7 +379,7 @@ fn unsupported_transfer(file: &SystemFile) -> Option<String> {
     }
     Some(format!(
         "add `transfer` to the system file of {}: the request that asks the leader for a planned \
-         failover (docs/cluster-faults.md#transfer)",
+         failover (docs/faults.md#transfer)",
         file.name
     ))
 }

@@ -17,7 +17,7 @@ use crate::system_file::file::response::is_error;
 
 const VALUE_FORMS: &str = "`value` must give an integer for a register or a counter, a list of \
     them for a set, [delivery, value] for `receive`, and none for a missing key. \
-    docs/system-clients.md has the other operations.";
+    docs/system-files.md#clients has the other operations.";
 
 pub(super) const MUST_REPLACE: &str = "A write must also replace the value of a key that exists. \
     A POST may only create, and a server may respond to the two cases with different statuses.";

@@ -27,7 +27,10 @@ pub struct ExistingNode {
 
 schema!(ExistingNode, |_| json_schema!({
     "type": "object",
-    "properties": { "name": { "type": "string" }, "address": { "type": "string" } },
+    "properties": {
+        "name": { "type": "string", "description": "The name by which faults target the node." },
+        "address": { "type": "string", "description": "The address at which clients reach it." }
+    },
     "required": ["name", "address"]
 }));
 

@@ -464,7 +464,7 @@ impl SystemFile {
         }
         format!(
             "the leader is unknown: add `leader` to the system file of {name}, as in `leader: {{ \
-             http: {{ url: … }}, leads: status == 200 }}` (docs/probes.md)"
+             http: {{ url: … }}, leads: status == 200 }}` (docs/system-files.md#probes)"
         )
     }
 

@@ -28,7 +28,7 @@ pub struct Mapping {
     pub(crate) calls: usize,
 }
 
-/// What a rule gives. `docs/maps.md` describes each.
+/// What a rule gives. `docs/histories.md#maps` describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumCount, EnumString, IntoStaticStr, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 #[non_exhaustive]

@@ -77,7 +77,10 @@ impl Draft {
 
 impl fmt::Display for Draft {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "# A draft: compare it with the code of the recorder (docs/maps.md).")?;
+        writeln!(
+            f,
+            "# A draft: compare it with the code of the recorder (docs/histories.md#maps)."
+        )?;
         writeln!(f, "# Each rule is an expression over one record, such as:\n# {}", self.example)?;
         for (key, expression) in &self.rules {
             writeln!(f, "{key}: {}", scalar(expression))?;

@@ -1,4 +1,4 @@
-//! Invariants over the values that nodes report (`docs/invariants.md`).
+//! Invariants over the values that nodes report (`docs/system-files.md#invariants`).
 //!
 //! Fifty samples a second of each node would outweigh the rest of a history. So they are compared
 //! during the run, and the history gets the counterexamples and the totals.

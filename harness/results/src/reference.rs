@@ -554,7 +554,7 @@ mod tests {
             ("gap,gaps", "gap"),
             ("calm", "calm"),
             ("grace-period", "grace period"),
-            ("compose,Docker Compose", "docs/images.md#start-from-a-compose-file"),
+            ("compose,Docker Compose", "docs/images.md"),
         ] {
             for term in terms.split(',') {
                 assert!(found(term).iter().any(|found| found == name), "{term}");

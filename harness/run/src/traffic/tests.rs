@@ -398,7 +398,7 @@ fn polls_of_another_process_do_not_hide_a_writer_that_only_dials() {
         scene.call(2, &["GET :1"]);
         scene.wait(SECOND);
     }
-    assert_eq!(scene.required().pop().map(|it| it.failure), Some(Failure::NoWrite));
+    assert_eq!(scene.required().pop().map(|it| it.failure), Some(Failure::Broken));
 }
 
 #[test]

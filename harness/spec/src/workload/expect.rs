@@ -167,7 +167,7 @@ schema!(Progress, |generator| {
     });
     let of = json_schema!({
         "enum": ["operations", "writes"],
-        "description": "Whose success counts as progress. Default `writes`."
+        "description": "Whose success counts as progress. In a mapping, the default is `operations`."
     });
     json_schema!({
         "anyOf": [

@@ -3,7 +3,7 @@
 //! For example, a JVM has cached the address of a leader that was killed. Its writer only dials,
 //! and never gets to send a write, while the test reads on another connection. Or its last write
 //! hangs until the test stops it. But a client that has nothing more to write can look the same. So
-//! such a run is unknown, until the test writes again.
+//! such a run is unknown, unless the dialing process has got no response at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -37,12 +37,17 @@ struct Attempts {
     dialers: BTreeSet<Option<i32>>,
     /// How often those processes have connected since.
     connected: usize,
+    /// The processes that some node has served since the takeover.
+    served: BTreeSet<Option<i32>>,
 }
 
 impl Stranded {
     pub(super) fn add(&mut self, operation: &Operation<'_>, course: &Course) {
         let takeover = course.replaced(operation.node);
         let is_late = takeover.is_some_and(|at| at <= operation.began());
+        if !operation.is_trouble() && course.is_due_at(operation.began()) {
+            remember(&mut self.since_write.served, operation);
+        }
         if operation.answer.acknowledged > 0 && !course.is_deposed(operation.node) {
             self.last_write = Some(operation.ended);
             self.start_again();
@@ -74,7 +79,9 @@ impl Stranded {
         let has_stopped_writing = self.last_write.is_some() && self.last_write < takeover;
         if has_stopped_writing && (has_hung || self.since_write.insist_on(&found.node)) {
             found.is_required = true;
-            found.failure = Failure::NoWrite;
+            if has_hung || self.since_write.is_dialer_served() {
+                found.failure = Failure::NoWrite;
+            }
         } else if has_hung {
             return None;
         }
@@ -89,13 +96,15 @@ impl Attempts {
 
     fn add_dial(&mut self, operation: &Operation<'_>) {
         self.dials.add(operation);
-        if self.dialers.len() < PROCESSES_MAX {
-            self.dialers.insert(operation.process);
-        }
+        remember(&mut self.dialers, operation);
         let began = operation.began();
         let (count, time) = self.spread.entry(operation.node.into()).or_insert((0, began..began));
         *count += 1;
         time.end = time.end.max(if operation.is_last { operation.ended } else { began });
+    }
+
+    fn is_dialer_served(&self) -> bool {
+        !self.dialers.is_disjoint(&self.served)
     }
 
     /// Whether the client has kept dialing a node. One that tries its addresses in turn connects
@@ -103,5 +112,11 @@ impl Attempts {
     fn insist_on(&self, node: &str) -> bool {
         let Some((count, time)) = self.spread.get(node) else { return false };
         *count > self.connected && time.end >= time.start + HANG
+    }
+}
+
+fn remember(processes: &mut BTreeSet<Option<i32>>, operation: &Operation<'_>) {
+    if processes.len() < PROCESSES_MAX {
+        processes.insert(operation.process);
     }
 }

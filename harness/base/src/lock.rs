@@ -4,6 +4,7 @@ use std::fs::{File, TryLockError};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use procfs::LockType;
 use rustix::fs::{major, minor};
 
 /// An exclusive lock. It ends when it is dropped, or with the process.
@@ -44,22 +45,29 @@ pub struct HeldLocks(Vec<procfs::Lock>);
 
 impl HeldLocks {
     pub fn read() -> Self {
-        Self(procfs::locks().unwrap_or_default())
+        let mut locks = procfs::locks().unwrap_or_default();
+        // A `Lock` is of this type. Databases hold many of the others.
+        locks.retain(|lock| lock.lock_type == LockType::FLock);
+        Self(locks)
     }
 
     /// Whether a file or directory is locked.
     pub fn include(&self, path: &Path) -> bool {
         let Ok(file) = path.metadata() else { return false };
-        let device = (major(file.dev()), minor(file.dev()));
-        // Btrfs and overlays give their files other virtual devices than their locks.
-        let is_virtual = device.0 == 0;
-        let mut same_inode = self.0.iter().filter(|lock| lock.inode == file.ino());
-        same_inode.any(|lock| is_virtual || (lock.devmaj, lock.devmin) == device)
+        self.0.iter().any(|lock| lock.inode == file.ino() && is_on_device(lock, file.dev()))
     }
+}
+
+fn is_on_device(lock: &procfs::Lock, device: u64) -> bool {
+    // Btrfs and overlays give their files other virtual devices than their locks.
+    let is_virtual = major(device) == 0;
+    lock.devmaj == major(device) && (is_virtual || lock.devmin == minor(device))
 }
 
 #[cfg(test)]
 mod tests {
+    use rustix::fs::{FlockOperation, fcntl_lock};
+
     use super::*;
 
     #[test]
@@ -81,5 +89,19 @@ mod tests {
         assert!(HeldLocks::read().include(place.path()));
         drop(lock);
         assert!(!HeldLocks::read().include(place.path()));
+    }
+
+    #[test]
+    fn lock_of_another_type_or_on_another_device_does_not_count() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fcntl_lock(file.as_file(), FlockOperation::NonBlockingLockExclusive).unwrap();
+        assert!(!HeldLocks::read().include(file.path()));
+
+        let _lock = Lock::take(file.reopen().unwrap()).unwrap();
+        let mut held = HeldLocks::read();
+        for lock in &mut held.0 {
+            lock.devmaj += 1;
+        }
+        assert!(!held.include(file.path()));
     }
 }

@@ -4,6 +4,7 @@
 use std::fs::{DirEntry, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
@@ -12,7 +13,7 @@ use checker::verdict::{ExitCode, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::lock::{HeldLocks, Lock};
 use faultline_base::run_directory::{LATEST, RunInfo, logs};
-use faultline_os::ledger::cleanup;
+use faultline_os::ledger::{cleanup, is_open_elsewhere};
 use serde::Deserialize;
 use walkdir::WalkDir;
 
@@ -25,14 +26,19 @@ pub struct OldRun {
     pub info: RunInfo,
     pub state: State,
     pub started: SystemTime,
-    /// The size of all files, in bytes.
-    pub bytes: u64,
+    /// Measured on demand, because the data of nodes may be thousands of files.
+    bytes: OnceLock<u64>,
 }
 
 impl OldRun {
     /// Returns the name of the directory.
     pub fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Returns the size of all files, as it was at the first call.
+    pub fn bytes(&self) -> u64 {
+        *self.bytes.get_or_init(|| size(&self.path))
     }
 
     pub(crate) fn has_verdict(&self) -> bool {
@@ -79,10 +85,11 @@ fn read(entries: impl Iterator<Item = DirEntry>) -> Vec<OldRun> {
         let Ok(started) = humantime::parse_rfc3339(&info.started) else { continue };
         let state = match verdict(&path.join("verdict.json")) {
             Some(verdict) => ExitCode::from(verdict).into(),
-            None if locks.include(&path) => State::Running,
+            // The locks of other machines and containers are not listed.
+            None if locks.include(&path) || is_open_elsewhere(&path) => State::Running,
             None => State::Error,
         };
-        runs.push(OldRun { state, started, bytes: size(&path), path, info });
+        runs.push(OldRun { state, started, bytes: OnceLock::new(), path, info });
     }
     runs
 }
@@ -142,6 +149,8 @@ pub fn prune(directory: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>>
     for run in unwanted {
         // A harness holds the lock also after its verdict, while it writes its reports.
         let Some(_lock) = File::open(&run.path).ok().and_then(Lock::take) else { continue };
+        // The caller shows its size, which cannot be measured later.
+        run.bytes();
         if !pruning.is_dry {
             // Links within the directory are removed, not followed.
             std::fs::remove_dir_all(&run.path)
@@ -193,6 +202,7 @@ fn compress_file(file: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use faultline_base::run_directory::RunDirectory;
+    use faultline_os::ledger::Ledger;
 
     use super::*;
 
@@ -247,6 +257,33 @@ mod tests {
         let _lock = Lock::take(File::open(&path).unwrap()).expect("the list holds no lock");
         std::fs::write(path.join("verdict.json"), r#"{"verdict":"invalid"}"#).unwrap();
         assert_eq!(find(place.path(), LATEST).unwrap().state, State::Fail);
+    }
+
+    #[test]
+    fn run_of_another_machine_has_not_ended_while_its_ledger_is_open() {
+        let place = tempfile::tempdir().unwrap();
+        let path = run(place.path(), "2001-01-01T00:00:00Z").path().to_path_buf();
+        Ledger::create(&path).unwrap();
+        assert_eq!(list(place.path()).unwrap()[0].state, State::Error);
+
+        let ledger = path.join("ledger.jsonl");
+        let text = std::fs::read_to_string(&ledger).unwrap();
+        let text = text.replace(r#""place":""#, r#""place":"other "#);
+        std::fs::write(&ledger, &text).unwrap();
+        assert_eq!(list(place.path()).unwrap()[0].state, State::Running);
+        std::fs::write(&ledger, text + "{\"closed\":{}}\n").unwrap();
+        assert_eq!(list(place.path()).unwrap()[0].state, State::Error);
+    }
+
+    #[test]
+    fn size_is_measured_on_demand_and_before_a_run_is_removed() {
+        let place = tempfile::tempdir().unwrap();
+        let path = run(place.path(), "2001-01-01T00:00:00Z").path().to_path_buf();
+        let listed = list(place.path()).unwrap();
+        std::fs::write(path.join("history.jsonl"), [0; 10_000]).unwrap();
+        let bytes = listed[0].bytes();
+        assert!(bytes > 10_000);
+        assert_eq!(prune(place.path(), &Pruning::default()).unwrap()[0].bytes(), bytes);
     }
 
     #[test]

@@ -13,6 +13,7 @@ use faultline_search::campaign::seeds;
 use faultline_search::detection::{Conditions, Detection, Kind};
 use faultline_search::runner::Runner;
 use faultline_spec::yaml::{self, Setting};
+use serde::Serialize;
 
 use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
@@ -55,6 +56,15 @@ pub(super) struct AuditArguments {
     out: PathBuf,
 }
 
+/// The contents of `audit.json`.
+#[derive(Serialize)]
+struct Stored<'a> {
+    /// The counts alone do not show whether the audit was interrupted.
+    exit_code: i32,
+    #[serde(flatten)]
+    detection: &'a Detection,
+}
+
 pub(super) fn audit(arguments: &AuditArguments) -> Exit {
     let Some(path) = &arguments.list else {
         show(&Detection::shipped(), true);
@@ -72,6 +82,8 @@ impl AuditArguments {
         self.ask_doctor(&list, &generic)?;
         let series = list.series(self.kind, &generic, &self.seeds);
         let mut audit = Audit::open(&self.out, &inputs).map_err(usage)?;
+        // Replace any older verdict now, so that it does not remain if the audit is killed.
+        store(&self.out, &audit.detection(&series, Conditions::now(&generic)), false)?;
         let stop = interrupt_in_background().map_err(run_failed)?;
         let runner = Runner::new(Some(self.jobs.into()), stop.clone());
 
@@ -80,10 +92,7 @@ impl AuditArguments {
         let detection = audit.detection(&series, Conditions::now(&generic));
         show(&detection, list.is_of_reference_node());
         result.map_err(run_failed)?;
-        let path = self.out.join("audit.json");
-        write_json(&path, &detection).map_err(run_failed)?;
-        let code = detection.exit_code();
-        Ok(if stop.is_cancelled() { code.merge(ExitCode::Undecided) } else { code })
+        store(&self.out, &detection, !stop.is_cancelled())
     }
 
     /// Fails if this machine cannot run the workloads. Asks for confirmation if they inject faults
@@ -115,6 +124,15 @@ impl AuditArguments {
     }
 }
 
+/// Writes `audit.json`, and returns the exit code that it has stored.
+fn store(directory: &Path, detection: &Detection, is_complete: bool) -> Exit {
+    let at_best = if is_complete { ExitCode::Valid } else { ExitCode::Undecided };
+    let code = detection.exit_code().merge(at_best);
+    let stored = Stored { exit_code: code as i32, detection };
+    write_json(&directory.join("audit.json"), &stored).map_err(run_failed)?;
+    Ok(code)
+}
+
 fn show(detection: &Detection, is_of_reference_node: bool) {
     out!("\n{}\n{}", markdown(detection), summary(detection));
     if is_of_reference_node && detection.all(Kind::Generic).found > 0 {
@@ -130,4 +148,20 @@ fn inputs(list: &AuditList, generic: &[PathBuf]) -> Result<String, ExitCode> {
     }
     let texts = list.recipes().chain(generic).map(|workload| yaml::read(workload, "workload"));
     list.hash(texts.collect::<Result<_, _>>().map_err(diagnosed)?).map_err(usage)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn incomplete_audit_is_stored_as_unknown() {
+        let place = tempfile::tempdir().unwrap();
+        let detection = Detection::default();
+        assert_eq!(store(place.path(), &detection, true), Ok(ExitCode::Valid));
+        assert_eq!(store(place.path(), &detection, false), Ok(ExitCode::Undecided));
+        let text = std::fs::read_to_string(place.path().join("audit.json")).unwrap();
+        assert!(text.contains("\"exit_code\": 3"), "{text}");
+        assert_eq!(serde_json::from_str::<Detection>(&text).unwrap(), detection);
+    }
 }

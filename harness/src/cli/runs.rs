@@ -39,7 +39,7 @@ pub(super) fn runs(arguments: &RunsArguments) -> Exit {
 pub(super) fn text(runs: &[OldRun]) -> String {
     let mut table = table(&["result", "seed", "size", "run"], &Screen::of(&std::io::stdout()));
     for run in runs {
-        let size = format!("{:.1} MB", run.bytes as f64 / 1e6);
+        let size = format!("{:.1} MB", run.bytes() as f64 / 1e6);
         let path = sanitize::line(&run.path.display());
         let result = if is_up(run) { "UP" } else { run.state.word() };
         table.add_row([result.to_string(), run.info.seed.to_string(), size, path]);
@@ -60,6 +60,6 @@ fn json(run: &OldRun) -> serde_json::Value {
         "started": run.info.started,
         "command": run.info.command,
         "result": if is_up(run) { "up" } else { run.state.key() },
-        "bytes": run.bytes,
+        "bytes": run.bytes(),
     })
 }

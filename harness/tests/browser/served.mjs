@@ -207,6 +207,15 @@ const checks = {
     await tab.waitForFunction((element) => !element.isConnected, before);
     assert.equal(await tab.locator("#live a:focus").count(), 1);
   },
+  async "keeps a running campaign on the page after an error of the server"(tab) {
+    await tab.goto(`${root}campaigns/busy/`);
+    await tab.route(tab.url(), (route) => route.fulfill({ status: 500 }));
+    await tab.getByText("The server has not responded since").waitFor();
+    await tab.unrouteAll({ behavior: "wait" });
+    await tab.waitForSelector("#connection:empty", { state: "attached" });
+    assert.equal(await heading(tab), "RUNNING campaign in busy");
+    expectErrors(tab, /status of 500/);
+  },
   async "survives a time offline, and shows the report when the run ends"(tab) {
     await tab.goto(`${root}runs/latest/`);
     assert.equal(await heading(tab), "RUNNING live");

@@ -63,6 +63,12 @@ pub fn open_repairs(run: &Path) -> anyhow::Result<Vec<OpenRepair>> {
     Ok(Entries::read(run)?.map_or_else(Vec::new, |entries| entries.repairs(run)))
 }
 
+/// Whether a run has not closed its ledger, and began on another machine, in another container or
+/// before a reboot. Nothing here shows whether its harness is alive.
+pub fn is_open_elsewhere(run: &Path) -> bool {
+    matches!(examine(run), Ok(State::OtherMachine(_)))
+}
+
 /// Ends the processes of a run that this harness has given up.
 ///
 /// # Errors

@@ -22,7 +22,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::processes::FreeCommand;
 
-pub use self::cleanup::{CleanupReport, OpenRepair, cleanup, end_processes, open_repairs};
+pub use self::cleanup::{
+    CleanupReport, OpenRepair, cleanup, end_processes, is_open_elsewhere, open_repairs,
+};
 pub use self::identity::ProcessIdentity;
 pub(crate) use self::identity::RunMark;
 

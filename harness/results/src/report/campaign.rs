@@ -11,7 +11,7 @@ use faultline_base::console::Screen;
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code};
 use faultline_search::campaign::{
-    Assertions, Gap, Group, Known, Origin, Record, Results, RunOutcome, Summary,
+    Assertions, Gap, Group, Known, Origin, Record, Results, RunOutcome, Section, Summary,
 };
 use faultline_search::nights::Compared;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -89,18 +89,13 @@ fn tested(summary: &Summary) -> impl Iterator<Item = String> {
 
 /// Returns the groups of runs with their titles, apart from those that the comparison with earlier
 /// nights shows.
-pub(super) fn sections<'a>(
-    compared: &Compared<'a, Summary>,
-) -> Vec<(&'static str, Vec<&'a Group>)> {
+pub(super) fn sections<'a>(compared: &Compared<'a, Summary>) -> Vec<Section<'a>> {
     let failures = Vec::from_iter(compared.earlier.into_iter().flat_map(|it| &it.failures));
-    let is_shown = |group: &Group| failures.iter().any(|failure| failure.is_about(group));
-    let mut sections = Vec::new();
-    for (title, groups) in compared.summary.all_sections() {
-        let others = Vec::from_iter(groups.iter().filter(|group| !is_shown(group)));
-        if !others.is_empty() {
-            sections.push((title, others));
-        }
+    let mut sections = Vec::from_iter(compared.summary.all_sections());
+    for section in &mut sections {
+        section.groups.retain(|group| !failures.iter().any(|failure| failure.is_about(group)));
     }
+    sections.retain(|section| !section.groups.is_empty());
     sections
 }
 
@@ -113,15 +108,12 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
     let mut text = format!("## {word}: {news}{}\n\n{conclusion}\n", summary.runs);
     text.extend(compared.earlier.map(nights::in_markdown));
     text.extend(tested(summary).map(|sentence| format!("\n{}\n", markdown(&sentence))));
-    for (title, groups) in sections(compared) {
+    for Section { title, groups, .. } in sections(compared) {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
             let cause = markdown(&group.cause);
             let command = markdown_code(&group.command);
             let _ = writeln!(text, "| {cause} | {} | {command} |", group.runs);
-            text.extend(
-                group.also.iter().map(|also| format!("| also: {} | | |\n", markdown(also))),
-            );
             let steps = group.explanation().iter();
             text.extend(steps.map(|step| format!("| – {} | | |\n", markdown(step))));
         }
@@ -244,7 +236,7 @@ mod tests {
             summary.contains("| linearizable: stale read | 2 | `faultline run w.yaml"),
             "{summary}"
         );
-        assert!(summary.contains("| also: recovery | | |"), "{summary}");
+        assert!(!summary.contains("also:"), "{summary}");
         assert!(summary.contains("| recovery | 1 | `faultline run w.yaml --seed=2"), "{summary}");
         let json: serde_json::Value = serde_json::from_str(&read("campaign.json")).unwrap();
         assert_eq!(json["failures"][0]["trials"], 2);

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::bail;
 use faultline_base::bounded_file::{MIB, RECORDED_MIB_MAX, read_bytes, read_text};
 use faultline_base::sanitize;
+use faultline_base::sanitize::secrets::{masked, without_literals};
 use faultline_search::runner::FINDINGS;
 
 /// The directories of a run whose files are shown.
@@ -31,15 +32,17 @@ pub(super) fn text(run: &Path, directory: &str, file: &str) -> io::Result<Option
     Ok(Some(sanitize::output(&String::from_utf8_lossy(&bytes))))
 }
 
-/// Returns the bundle or the workload of a finding of a search. None if there is no such file.
+/// Returns the bundle of a finding of a search, or its workload without passwords. None if there is
+/// no such file.
 pub(super) fn finding(search: &Path, file: &str) -> anyhow::Result<Option<Vec<u8>>> {
     let directory = search.join(FINDINGS);
     let path = regular_file(&directory, file).filter(|_| !directory.is_symlink());
     let Some(path) = path else { return Ok(None) };
-    if path.metadata()?.len() > RECORDED_MIB_MAX * MIB {
-        bail!("{} is larger than {RECORDED_MIB_MAX} MiB: copy it instead", path.display());
+    match extension_of_finding(file) {
+        Some("yaml") => Ok(Some(workload(&path)?.into_bytes())),
+        Some("tar.gz") => Ok(Some(bundle(&path)?)),
+        _ => Ok(None),
     }
-    Ok(Some(std::fs::read(path)?))
 }
 
 /// Refuses a run directory with a link where recorded files should be: it may lead anywhere.
@@ -52,6 +55,24 @@ pub(super) fn refuse_links(run: &Path) -> anyhow::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns what follows `finding-N.` in a name.
+fn extension_of_finding(file: &str) -> Option<&str> {
+    let (number, extension) = file.strip_prefix("finding-")?.split_once('.')?;
+    number.parse::<u64>().is_ok().then_some(extension)
+}
+
+fn workload(path: &Path) -> io::Result<String> {
+    Ok(masked(&without_literals(&read_text(path, MIB_MAX)?)).into_owned())
+}
+
+/// Reads a bundle, whose passwords were taken out when it was made.
+fn bundle(path: &Path) -> anyhow::Result<Vec<u8>> {
+    if path.metadata()?.len() > RECORDED_MIB_MAX * MIB {
+        bail!("{} is larger than {RECORDED_MIB_MAX} MiB: copy it instead", path.display());
+    }
+    Ok(std::fs::read(path)?)
 }
 
 /// Finds a file by comparing its name with what a directory lists, so that no name leads out of it.
@@ -94,5 +115,23 @@ mod tests {
         assert!(
             refuse_links(&run).unwrap_err().to_string().contains("n2.1.log is a symbolic link")
         );
+    }
+
+    #[test]
+    fn only_files_of_findings_are_sent_and_workloads_have_no_passwords() {
+        let place = tempfile::tempdir().unwrap();
+        let directory = place.path().join(FINDINGS);
+        std::fs::create_dir(&directory).unwrap();
+        let others = ["notes.yaml", "finding-x.yaml", "finding-1.yaml.bak"];
+        for name in others.into_iter().chain(["finding-1.yaml", "finding-1.tar.gz"]) {
+            std::fs::write(directory.join(name), "password: sesame42\n").unwrap();
+        }
+        for name in others {
+            assert_eq!(finding(place.path(), name).unwrap(), None, "{name}");
+        }
+        assert!(finding(place.path(), "finding-1.tar.gz").unwrap().is_some());
+        let sent = finding(place.path(), "finding-1.yaml").unwrap().unwrap();
+        let sent = String::from_utf8(sent).unwrap();
+        assert!(sent.starts_with("password: ") && !sent.contains("sesame42"), "{sent}");
     }
 }

@@ -13,7 +13,7 @@ use faultline_base::sanitize;
 use faultline_search::runner::{FINDINGS, RUNS};
 
 use super::files;
-use crate::old_archives::{self, OldArchive};
+use crate::old_archives::{self, DEFAULT_RUNS, Kind, OldArchive};
 use crate::old_runs::{self, OldRun};
 use crate::report::served::{Filter, Navigation};
 use crate::report::{self, served};
@@ -115,7 +115,7 @@ impl Site {
 
     /// The directory may be one of runs, or that of a project, in which commands create `runs`.
     fn places_of_runs(&self) -> [PathBuf; 2] {
-        [self.directory.join("runs"), self.directory.clone()]
+        [self.directory.join(DEFAULT_RUNS), self.directory.clone()]
     }
 
     fn run(&self, name: &str) -> Result<OldRun, Failure> {
@@ -166,7 +166,7 @@ fn part_of_archive(
             let run = archive.run(entry, name).ok_or(Failure::Absent)?;
             part_of_run(&run, rest, navigation)
         }
-        [FINDINGS, file] => {
+        [FINDINGS, file] if archive.kind == Kind::Search => {
             let bytes = files::finding(&archive.path, file)?.ok_or(Failure::Absent)?;
             Ok(([(header::CONTENT_DISPOSITION, "attachment")], bytes).into_response())
         }
@@ -174,12 +174,22 @@ fn part_of_archive(
     }
 }
 
-/// Returns the stored page of an archive. While its command runs, that page is out of date.
+/// Returns the stored page of an archive, unless it is out of date.
 fn page_of_archive(archive: &OldArchive) -> String {
     let state = archive.status(&HeldLocks::read()).state;
     match files::page(&archive.path) {
-        Some(page) if state != State::Running => page,
+        Some(page) if is_page_current(archive, state) => page,
         _ => served::archive_without_page(archive, state),
+    }
+}
+
+fn is_page_current(archive: &OldArchive, state: State) -> bool {
+    match state {
+        State::Running => false,
+        // A killed command leaves the page from its start, which lacks the violations since.
+        State::Unknown | State::Error => !archive.has_news_since_page(),
+        // A copy or a download gives files new times in any order, which must not hide a verdict.
+        State::Pass | State::Fail => true,
     }
 }
 
@@ -192,4 +202,29 @@ fn limits() -> InputLimits {
     limits.bytes = HISTORY_BYTES_MAX;
     limits.bytes_in_memory = HISTORY_BYTES_MAX;
     limits
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::{self, File};
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[test]
+    fn preliminary_page_of_a_killed_campaign_is_not_shown() {
+        let place = tempfile::tempdir().unwrap();
+        let summary = place.path().join("campaign.json");
+        let page = place.path().join("report.html");
+        fs::write(place.path().join("trials.jsonl"), "").unwrap();
+        fs::write(&summary, r#"{"exit_code":3}"#).unwrap();
+        fs::write(&page, "stored").unwrap();
+        let archive = old_archives::find(place.path()).remove(0);
+        assert_eq!(page_of_archive(&archive), "stored");
+
+        File::open(&page).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        assert!(page_of_archive(&archive).contains("<code>faultline report "));
+        fs::write(&summary, r#"{"exit_code":1}"#).unwrap();
+        assert_eq!(page_of_archive(&archive), "stored");
+    }
 }

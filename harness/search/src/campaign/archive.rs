@@ -148,7 +148,7 @@ impl Archive {
             }
             seen.len() > before
         });
-        wanted.extend(summary.all_sections().flat_map(|(_, groups)| groups).map(|it| &it.example));
+        wanted.extend(summary.all_sections().flat_map(|it| it.groups).map(|it| &it.example));
 
         for (part, run) in wanted.into_iter().filter_map(source) {
             // Its directory also has the earlier attempts.

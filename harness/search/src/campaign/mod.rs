@@ -38,4 +38,4 @@ pub use planner::Campaign;
 pub use record::{Record, RunOutcome};
 pub use results::Results;
 pub use shard::Shard;
-pub use summary::{Group, Summary};
+pub use summary::{Group, Section, Summary};

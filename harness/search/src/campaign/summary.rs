@@ -116,6 +116,25 @@ pub struct Counts {
     pub has_pass: bool,
 }
 
+/// The groups that a report shows under one title.
+#[derive(Debug)]
+pub struct Section<'a> {
+    pub title: &'static str,
+    pub groups: Vec<&'a Group>,
+    /// Whether they are violations that never come first in a run.
+    pub is_further: bool,
+}
+
+impl<'a> Section<'a> {
+    fn new(title: &'static str, groups: &'a [Group]) -> Self {
+        Self { title, groups: groups.iter().collect(), is_further: false }
+    }
+
+    fn further(title: &'static str, groups: &'a [Group]) -> Self {
+        Self { is_further: true, ..Self::new(title, groups) }
+    }
+}
+
 /// Runs with the same cause.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Group {
@@ -298,15 +317,15 @@ impl Summary {
     }
 
     /// The same with a group for every distinct violation, for reports that have room for them.
-    pub fn all_sections(&self) -> impl Iterator<Item = (&'static str, &[Group])> {
-        let violations: [(_, &[Group]); 4] = [
-            ("Violations", &self.failures),
-            ("Further violations in these runs", &self.further),
-            ("Known violations", &self.known),
-            ("Further known violations", &self.further_known),
+    pub fn all_sections(&self) -> impl Iterator<Item = Section<'_>> {
+        let violations = [
+            Section::new("Violations", &self.failures),
+            Section::further("Further violations in these runs", &self.further),
+            Section::new("Known violations", &self.known),
+            Section::further("Further known violations", &self.further_known),
         ];
-        let others = self.other_sections();
-        violations.into_iter().chain(others).filter(|(_, groups)| !groups.is_empty())
+        let others = self.other_sections().map(|(title, groups)| Section::new(title, groups));
+        violations.into_iter().chain(others).filter(|section| !section.groups.is_empty())
     }
 
     fn other_sections(&self) -> [(&'static str, &[Group]); 4] {
@@ -494,7 +513,7 @@ mod tests {
         ];
         let known = Known::parse(Path::new("known.txt"), "crash");
         let summary = Summary::of(&results(runs), &known, None);
-        let examples = summary.all_sections().map(|(_, groups)| &groups[0]);
+        let examples = summary.all_sections().map(|section| section.groups[0]);
         let examples = Vec::from_iter(examples.map(|it| (it.cause.as_str(), it.example.plan.seed)));
         assert_eq!(examples, [("stale read", 1), ("lost write", 2), ("crash", 2)]);
         assert_eq!(summary.further_known[0].cause, "crash");

@@ -135,6 +135,11 @@ impl<C: Contents> Archive<C> {
         Ok(archive)
     }
 
+    /// Whether its log could begin with this line.
+    pub fn can_begin_with(line: &str) -> bool {
+        C::default().add_line(line).is_ok()
+    }
+
     pub fn directory(&self) -> &Path {
         &self.directory
     }

@@ -208,6 +208,9 @@ impl<'a> Page<'a> {
             }
         }
         match words.split_last() {
+            Some((last, [one])) if *last == format!("list of {one}") => {
+                format!("{one} or a list of them")
+            }
             Some((last, others @ [_, ..])) => format!("{} or {last}", others.join(", ")),
             _ => words.concat(),
         }

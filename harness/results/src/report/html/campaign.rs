@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use faultline_base::console::counted;
-use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Summary};
+use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Section, Summary};
 use faultline_search::nights::Compared;
 
 use super::super::campaign::sections;
@@ -12,7 +12,7 @@ use super::super::code_word;
 use super::super::nights::news;
 use super::quotes::Quotes;
 use super::tables::table;
-use super::{address, code_class, escape, head, nights, prose};
+use super::{address, escape, head, nights, prose, state_class};
 
 /// Builds the page of the campaign in `directory`.
 pub(in super::super) fn campaign(
@@ -22,7 +22,7 @@ pub(in super::super) fn campaign(
 ) -> String {
     let summary = compared.summary;
     let word = code_word(summary.exit_code);
-    let class = code_class(summary.exit_code);
+    let class = state_class(summary.exit_code.into());
     let mut page = head(&format!("{word}: campaign"), "form-action 'none'");
     page += &format!(
         "<header class=\"{class}\"><h1>{word} <span>{}{}</span></h1><p>{}</p>{}</header>\n",
@@ -34,14 +34,14 @@ pub(in super::super) fn campaign(
     if let Some(earlier) = compared.earlier {
         page += &nights::by_night(earlier);
         for failure in &earlier.failures {
-            let mut groups = summary.all_sections().flat_map(|(_, groups)| groups);
+            let mut groups = summary.all_sections().flat_map(|section| section.groups);
             let steps = groups.find(|it| failure.is_about(it)).map_or(&[][..], Group::explanation);
             page += &nights::failure(directory, failure, &explanation(steps));
         }
     }
-    for (title, groups) in sections(compared) {
+    for Section { title, groups, is_further } in sections(compared) {
         page += &format!("<h2>{title}</h2>\n");
-        page.extend(groups.iter().map(|group| section(directory, summary, group)));
+        page.extend(groups.iter().map(|group| section(directory, group, is_further)));
     }
     if !summary.never.is_empty() {
         let gaps = summary.never.iter().map(|gap| format!("<li>{}</li>", escape(&gap.to_string())));
@@ -61,7 +61,7 @@ pub(in super::super) fn campaign(
     page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
-fn section(directory: &Path, summary: &Summary, group: &Group) -> String {
+fn section(directory: &Path, group: &Group, is_further: bool) -> String {
     let mut text = format!(
         "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n{}",
         prose(&group.cause),
@@ -84,7 +84,6 @@ fn section(directory: &Path, summary: &Summary, group: &Group) -> String {
         text += &format!("<p>In some of them also:</p><ul>{also}</ul>\n");
     }
     // One bug often causes a dozen violations, and the logs before the first are closest to it.
-    let is_further = summary.further.contains(group) || summary.further_known.contains(group);
     if let Some(run) = run.filter(|_| !is_further) {
         text += &Quotes::of_violation(directory, &run, &group.cause);
     }

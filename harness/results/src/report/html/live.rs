@@ -1,6 +1,6 @@
 //! The frame of a served page about something that may still be running.
 
-use super::{escape, fingerprint, head};
+use super::{escape, fingerprint, head, state_class};
 use crate::state::State;
 
 /// Fetches the page again until its title changes.
@@ -11,7 +11,7 @@ pub(super) fn page(state: State, name: &str, about: &str, body: &str) -> String 
     let word = state.word();
     let content = format!(
         "<header class=\"{}\"><h1>{word} <span>{}</span></h1>{about}</header>\n{body}",
-        class(state),
+        state_class(state),
         escape(name)
     );
     let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
@@ -23,12 +23,4 @@ pub(super) fn page(state: State, name: &str, about: &str, body: &str) -> String 
         "{head}<p id=\"connection\" role=\"status\"></p><div id=\"live\">{content}</div></main>\
          <script>{SCRIPT}</script></body></html>\n"
     )
-}
-
-pub(super) fn class(state: State) -> &'static str {
-    match state {
-        State::Pass => "pass",
-        State::Fail => "fail",
-        State::Unknown | State::Error | State::Running => "undecided",
-    }
 }

@@ -38,7 +38,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::analysis::Judgement;
 use checker::history::ReadOptions;
-use checker::verdict::{ExitCode, Verdict};
+use checker::verdict::Verdict;
 use faultline_base::bounded_file::read_text;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
@@ -53,6 +53,7 @@ pub(super) use self::search::search;
 pub(super) use self::unfinished::page as unfinished_page;
 use super::word;
 use crate::logs::{LINES_IN_REPORTS, MergedLog};
+use crate::state::State;
 use crate::story::Story;
 
 const STYLE: &str = include_str!("style.css");
@@ -166,11 +167,11 @@ fn fingerprint(text: &str) -> String {
     format!("'sha256-{}'", STANDARD.encode(Sha256::digest(text)))
 }
 
-fn code_class(code: ExitCode) -> &'static str {
-    match code {
-        ExitCode::Valid => "pass",
-        ExitCode::Violation => "fail",
-        ExitCode::Undecided | ExitCode::Usage | ExitCode::RunFailed => "undecided",
+fn state_class(state: State) -> &'static str {
+    match state {
+        State::Pass => "pass",
+        State::Fail => "fail",
+        State::Unknown | State::Error | State::Running => "undecided",
     }
 }
 

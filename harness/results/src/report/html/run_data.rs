@@ -24,6 +24,9 @@ pub(super) struct RunData {
     pub(super) axis: Axis,
     /// When each operation of the history began and ended, in the same order.
     pub(super) operations: Vec<Point>,
+    /// The process, the line and the place of each operation, sorted. Only [`Axis::Events`] needs
+    /// it, because a proof does not say where an operation lies on that axis.
+    by_process: Vec<(u64, usize, usize)>,
     pub(super) traces: Vec<Trace>,
     pub(super) messages: Vec<Message>,
     pub(super) memory: Vec<MemorySample>,
@@ -95,7 +98,19 @@ impl RunData {
             traces => roles::traced(traces, &history, end),
         };
         let copies = CopiesOverTime::of(&history);
-        Self { history, axis, operations, traces, phases, copies, lanes, end, ..Self::default() }
+        let by_process = if axis == Axis::Events { by_process(&history) } else { Vec::new() };
+        Self {
+            history,
+            axis,
+            operations,
+            by_process,
+            traces,
+            phases,
+            copies,
+            lanes,
+            end,
+            ..Self::default()
+        }
     }
 
     /// Returns the longest period around a time in which a kind of operation was tried, and never
@@ -126,15 +141,15 @@ impl RunData {
 
     /// Finds an operation of a proof, unless several fit what the proof says of it.
     pub(super) fn find(&self, reported: &OperationReport) -> Option<usize> {
-        let candidates = match self.axis {
-            Axis::Time => self.invoked_at(reported.invoked),
-            Axis::Lines => self.invoked_at(reported.line()? as u64),
-            Axis::Events => 0..self.operations.len(),
+        let mut places = match self.axis {
+            Axis::Time => Vec::from_iter(self.invoked_at(reported.invoked)),
+            Axis::Lines => Vec::from_iter(self.invoked_at(reported.line()? as u64)),
+            Axis::Events => self.of_process(reported.process, reported.line()),
         };
-        let mut places = Vec::from_iter(candidates.filter(|place| {
+        places.retain(|place| {
             let view = self.history.view(*place);
             view.process() == reported.process && reported.line().is_none_or(|it| it == view.line())
-        }));
+        });
         if places.len() > 1 {
             places.retain(|it| describe_operation(self.history.view(*it)) == reported.operation);
         }
@@ -164,6 +179,22 @@ impl RunData {
         let first = self.operations.partition_point(|operation| operation.invoked < moment);
         first..self.operations.partition_point(|operation| operation.invoked <= moment)
     }
+
+    /// Returns the places of the operations of a process, on one line or on all.
+    fn of_process(&self, process: u64, line: Option<usize>) -> Vec<usize> {
+        let from = (process, line.unwrap_or(0), 0);
+        let to = (process, line.unwrap_or(usize::MAX), usize::MAX);
+        let first = self.by_process.partition_point(|entry| *entry < from);
+        let entries = self.by_process[first..].iter().take_while(|entry| **entry <= to);
+        entries.map(|(_, _, place)| *place).collect()
+    }
+}
+
+fn by_process(history: &History) -> Vec<(u64, usize, usize)> {
+    let entries = history.views().enumerate().map(|(place, it)| (it.process(), it.line(), place));
+    let mut entries = Vec::from_iter(entries);
+    entries.sort_unstable();
+    entries
 }
 
 #[cfg(test)]
@@ -192,5 +223,25 @@ mod tests {
         let run_data = RunData::of(History::pair(events).unwrap(), Vec::new());
         assert_eq!(run_data.outage_at(25), Some([10, 50]));
         assert_eq!(run_data.outage_at(5), None);
+    }
+
+    #[test]
+    fn operations_are_found_although_their_events_share_lines() {
+        let place = tempfile::tempdir().unwrap();
+        let path = place.path().join("history.edn");
+        let mut events = String::new();
+        for (process, value) in [(1, 1), (0, 2), (1, 3)] {
+            for kind in ["invoke", "ok"] {
+                events +=
+                    &format!("{{:process {process} :type :{kind} :f :write :value {value}}} ");
+            }
+            events += "\n";
+        }
+        std::fs::write(&path, format!("[{events}]")).unwrap();
+        let run_data = RunData::read(&path, &ReadOptions::default()).unwrap();
+        assert_eq!(run_data.axis, Axis::Events);
+        for (place, view) in run_data.history.views().enumerate() {
+            assert_eq!(run_data.find(&OperationReport::of(view)), Some(place));
+        }
     }
 }

@@ -5,7 +5,7 @@ use faultline_search::runner::RUNS;
 
 use super::navigation::address_of;
 use super::tables::table;
-use super::{address, escape, head, live};
+use super::{address, escape, head, live, state_class};
 use crate::old_archives::{Kind, OldArchive, Status};
 use crate::old_runs::OldRun;
 use crate::state::State;
@@ -76,13 +76,16 @@ pub(crate) fn kept_runs(archive: &OldArchive, state: State) -> String {
     live::page(state, &title(archive), about, &table_of_runs(archive, ""))
 }
 
-/// Builds the page of a campaign or search that is still running, or whose page is missing.
+/// Builds the page of a campaign or search whose own page is missing or out of date.
 pub(crate) fn archive_without_page(archive: &OldArchive, state: State) -> String {
     let about = if state == State::Running {
         "<p>Its report appears here when it ends. These runs are active, or were kept so far.</p>"
             .into()
     } else {
-        format!("<p>It has no <code>report.html</code>.{}</p>", how_to_write_page(archive))
+        format!(
+            "<p>It has no <code>report.html</code> with all its results.{}</p>",
+            how_to_write_page(archive)
+        )
     };
     live::page(state, &title(archive), &about, &table_of_runs(archive, &format!("{RUNS}/")))
 }
@@ -189,12 +192,12 @@ fn cells(run: &OldRun, prefix: &str) -> Vec<String> {
         result(run.state),
         started(&run.info.started),
         run.info.seed.to_string(),
-        format!("{:.1} MB", run.bytes as f64 / 1e6),
+        format!("{:.1} MB", run.bytes() as f64 / 1e6),
     ]
 }
 
 fn result(state: State) -> String {
-    format!("<b class=\"{}\">{}</b>", live::class(state), state.word())
+    format!("<b class=\"{}\">{}</b>", state_class(state), state.word())
 }
 
 /// Shows a time up to its seconds: `2001-01-01 00:00:00`.

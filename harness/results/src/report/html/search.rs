@@ -12,13 +12,13 @@ use super::super::search::{self as text, Item, Section};
 use super::quotes::Quotes;
 use super::run_data::RunData;
 use super::tables::table;
-use super::{address, charts, code_class, escape, head, nights, prose};
+use super::{address, charts, escape, head, nights, prose, state_class};
 use crate::stored::read_verdict;
 
 pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary>) -> String {
     let summary = compared.summary;
     let word = code_word(summary.exit_code);
-    let class = code_class(summary.exit_code);
+    let class = state_class(summary.exit_code.into());
     let mut page = head(&format!("{word}: search"), "form-action 'none'");
     page += &format!(
         "<header class=\"{class}\"><h1>{word} <span>{}{}</span></h1>{}</header>\n",

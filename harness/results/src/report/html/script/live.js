@@ -36,12 +36,12 @@ function warn() {
     `The server has not responded since ${updated.toLocaleTimeString()}. Trying again…`;
 }
 
-/** Returns the page as it is now, or null if the server cannot be reached. */
+/** Returns the page as it is now, or null if the server cannot send it. */
 async function download() {
   try {
     const response = await fetch(location.href);
-    // A proxy has these statuses for a server that it cannot reach.
-    if (response.status >= 502) return null;
+    // These may pass: a file is being replaced, or a proxy cannot reach the server.
+    if (response.status >= 500) return null;
     return new DOMParser().parseFromString(await response.text(), "text/html");
   } catch {
     return null;

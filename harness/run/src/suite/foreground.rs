@@ -2,14 +2,13 @@
 
 use std::io::ErrorKind;
 use std::process::ExitStatus;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use checker::run_checks::commands::{End, Execution};
 use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_os::session::{Session, Stream, Streams};
 use faultline_systems::system_file::suite::{Command, Prefix};
-use regex::Regex;
 use rustix::process::Signal;
 use tokio::task::spawn_blocking;
 
@@ -20,10 +19,6 @@ use crate::traffic::Recovery;
 
 /// How long a test may clean up after SIGTERM.
 const GRACE: Duration = Duration::from_secs(2);
-/// Colours and other commands for a terminal, which would clutter the report.
-static ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\n]*\x07|\r").expect("it is well-formed")
-});
 
 impl SuiteRunner {
     /// Executes and records the test. Its output goes to standard error unless it `owns_output`.
@@ -35,7 +30,7 @@ impl SuiteRunner {
             self.traffic.recovery(Recovery::begin);
             let status = self.run_session(command, &execution, limit, owns_output, &mut output);
             self.finish_traffic();
-            execution.output = ESCAPES.replace_all(&output.text(), "").into();
+            execution.output = output.text().replace('\r', "");
             execution.has_ok_output = self.rules.shows_work(&execution.output);
             (execution.end, execution.status) = match status {
                 Ok(Some(status)) => {

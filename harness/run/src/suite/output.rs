@@ -1,11 +1,17 @@
 //! The end of the output of a command, and when it arrived.
 
 use std::collections::VecDeque;
+use std::sync::LazyLock;
 
 use faultline_base::recorder::monotonic;
+use regex::Regex;
 
 /// How much of it is kept.
 const BYTES_MAX: usize = 64 * 1024;
+/// Colours and other commands for a terminal, which vitest writes even into a pipe.
+static ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\n]*\x07").expect("it is well-formed")
+});
 
 #[derive(Default)]
 pub(super) struct Output {
@@ -28,9 +34,9 @@ impl Output {
 
     /// Returns the end of standard output and standard error.
     pub(super) fn text(&self) -> String {
-        let text = String::from_utf8_lossy(&self.bytes);
+        let text = plain(&self.bytes);
         match self.omitted {
-            0 => text.into(),
+            0 => text,
             omitted => format!("[{omitted} bytes omitted]\n{text}"),
         }
     }
@@ -52,6 +58,22 @@ impl Output {
     }
 
     pub(super) fn since_mark(&self) -> String {
-        String::from_utf8_lossy(&self.bytes[self.marked.saturating_sub(self.omitted)..]).into()
+        plain(&self.bytes[self.marked.saturating_sub(self.omitted)..])
+    }
+}
+
+fn plain(bytes: &[u8]) -> String {
+    ESCAPES.replace_all(&String::from_utf8_lossy(bytes), "").into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn colours_reach_neither_the_report_nor_the_rules() {
+        let mut output = Output::default();
+        output.push(b"\x1b[32mok\x1b[39m\n");
+        assert_eq!([output.text(), output.since_mark()], ["ok\n"; 2]);
     }
 }

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::lock;
-use super::operation::{CONNECT, Operation, Sender, TIMEOUT_MIN};
+use super::operation::{CONNECT, HANG, Operation, Sender, TIMEOUT_MIN};
 use super::owners::Owners;
 use super::reach::{Executions, Reach};
 use super::recovery::Recovery;
@@ -182,7 +182,8 @@ impl Record {
     fn abandon(&mut self, keys: Vec<(String, u64)>) {
         for key in keys {
             let Some(mut open) = self.open.remove(&key) else { continue };
-            let is_last = open.connection.waited_until(self.now) >= self.last_activity;
+            let left = open.connection.waited_until(self.now);
+            let is_last = left >= self.last_activity && self.now < left + HANG;
             let answers = open.connection.abandon();
             self.pass_on(&key.0, &mut open, answers, is_last);
         }

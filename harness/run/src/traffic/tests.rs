@@ -448,3 +448,37 @@ fn request_is_counted_while_it_waits_unless_it_is_a_probe() {
     scene.send(connection, "GET");
     assert_eq!(scene.record.requests(), RequestCount { begun: 3, ended: 2 });
 }
+
+#[test]
+fn script_may_poll_a_former_leader() {
+    // It tries the nodes in turn, or waits until the first is back.
+    for tries_next in [false, true] {
+        let mut scene = Scene::new();
+        scene.call(1, &["INCR :1"]);
+        scene.fail_over(&["n2"]);
+        for _ in 0..3 {
+            scene.process += 1;
+            scene.open(1, Some(1), StreamEvent::Reset(Side::Server));
+            scene.process += 1;
+            if tries_next {
+                scene.call(2, &["GET :1"]);
+            }
+            scene.wait(SECOND);
+        }
+        if !tries_next {
+            scene.call(1, &["GET :1"]);
+        }
+        assert_eq!(scene.required(), []);
+    }
+}
+
+#[test]
+fn request_that_hangs_to_the_end_of_a_fault_never_resumes_and_shows_nothing() {
+    let mut scene = Scene::new();
+    let old = scene.call(1, &["INCR :1"]);
+    scene.set_fault(true);
+    scene.send(old, "INCR");
+    scene.wait(SECOND);
+    assert_eq!(scene.required(), []);
+    assert_eq!(scene.finish::<Period>(Period::F).pop().unwrap().wait.unwrap().to, None);
+}

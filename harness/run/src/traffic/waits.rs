@@ -20,8 +20,8 @@ pub(super) struct Waits {
     last_progress: Duration,
     /// When the first request began that has failed since then.
     stalled: Option<Duration>,
-    /// Whether a former leader has acknowledged a write since then.
-    is_misled: bool,
+    /// Whether a former leader has acknowledged a write since then, or a request hung to the end.
+    is_in_vain: bool,
 }
 
 impl Waits {
@@ -31,8 +31,9 @@ impl Waits {
         let is_stale = answer.acknowledged > 0 && course.is_deposed(operation.node);
         if is_stale {
             self.period.former_leader_writes += answer.acknowledged;
-            self.is_misled = true;
         }
+        let has_hung = operation.is_unanswered() && operation.began() + HANG <= operation.ended;
+        self.is_in_vain |= is_stale || (operation.is_last && has_hung);
         if is_stale || operation.is_trouble() {
             // Nobody has waited for what a server does unasked.
             if is_stale || operation.is_unanswered() || !answer.statement.kinds.is_empty() {
@@ -78,7 +79,7 @@ impl Waits {
         {
             let never = Wait { from: nanoseconds(since), to: None };
             // Otherwise the application has not tried again, and its wait has no length.
-            self.period.wait = (self.is_misled || !has_recovered).then_some(never);
+            self.period.wait = (self.is_in_vain || !has_recovered).then_some(never);
         }
         self.end_period(now)
     }
@@ -92,7 +93,7 @@ impl Waits {
         if self.is_progress(operation) {
             from = self.stalled.take().map_or(from, |since| since.min(from));
             self.last_progress = operation.ended;
-            self.is_misled = false;
+            self.is_in_vain = false;
         } else if !operation.answer.statement.is_write && operation.ended < from + HANG {
             return;
         }

@@ -3,7 +3,7 @@
 //! For example, a JVM has cached the address of a leader that was killed. Its writer only dials,
 //! and never gets to send a write, while the test reads on another connection. Or its last write
 //! hangs until the test stops it. But a client that has nothing more to write can look the same. So
-//! such a run is unknown, unless the dialing process has got no response at all.
+//! such a run is unknown, unless a process that has written before now reaches nobody.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -18,10 +18,13 @@ use crate::traffic::situation::Course;
 /// The most processes that are told apart. A script starts one for each attempt.
 const PROCESSES_MAX: usize = 10_000;
 
+type Processes = BTreeSet<Option<i32>>;
+
 #[derive(Debug, Default)]
 pub(super) struct Stranded {
     /// When a write was last acknowledged, unless by a former leader.
     last_write: Option<Duration>,
+    writers: Processes,
     since_write: Attempts,
 }
 
@@ -33,12 +36,12 @@ struct Attempts {
     dials: Failures,
     /// By node: how many of those there were, and the time over which they were spread.
     spread: BTreeMap<String, (usize, Range<Duration>)>,
-    /// The processes that made them.
-    dialers: BTreeSet<Option<i32>>,
-    /// How often those processes have connected since.
+    /// The writers that made them.
+    dialers: Processes,
+    /// How often those have connected since. If only others have dialed, all connections count.
     connected: usize,
     /// The processes that some node has served since the takeover.
-    served: BTreeSet<Option<i32>>,
+    served: Processes,
 }
 
 impl Stranded {
@@ -50,11 +53,12 @@ impl Stranded {
         }
         if operation.answer.acknowledged > 0 && !course.is_deposed(operation.node) {
             self.last_write = Some(operation.ended);
+            remember(&mut self.writers, operation);
             self.start_again();
         } else if operation.is_connect() && !operation.is_trouble() {
             self.since_write.note_connection(operation);
         } else if operation.is_connect() && is_late {
-            self.since_write.add_dial(operation);
+            self.since_write.add_dial(operation, self.writers.contains(&operation.process));
         } else if operation.answer.statement.is_write && operation.is_unanswered() && is_late {
             self.since_write.writes.add(operation);
         }
@@ -70,41 +74,42 @@ impl Stranded {
 
     /// Describes its attempts. Unless they are required, they only explain a test that has failed.
     pub(super) fn summary(&self, course: &Course) -> Option<Unrecovered> {
-        let Attempts { writes, dials, .. } = &self.since_write;
-        let hung = writes.summary("write", course);
-        let has_hung = hung.is_some();
-        let mut found = hung.or_else(|| dials.summary(CONNECT, course))?;
+        let attempts = &self.since_write;
+        let hung = attempts.writes.summary("write", course);
+        if let Some(found) = hung.filter(|it| self.has_stopped_writing(it)) {
+            return Some(Unrecovered { is_required: true, failure: Failure::NoWrite, ..found });
+        }
 
-        let takeover = found.since.map(Duration::from_nanos);
-        let has_stopped_writing = self.last_write.is_some() && self.last_write < takeover;
-        if has_stopped_writing && (has_hung || self.since_write.insist_on(&found.node)) {
-            found.is_required = true;
-            if has_hung || self.since_write.is_dialer_served() {
-                found.failure = Failure::NoWrite;
-            }
-        } else if has_hung {
-            return None;
+        let mut found = attempts.dials.summary(CONNECT, course)?;
+        found.is_required = self.has_stopped_writing(&found) && attempts.insist_on(&found.node);
+        if found.is_required && !attempts.is_writer_cut_off() {
+            found.failure = Failure::NoWrite;
         }
         Some(found)
+    }
+
+    fn has_stopped_writing(&self, found: &Unrecovered) -> bool {
+        self.last_write.is_some() && self.last_write < found.since.map(Duration::from_nanos)
     }
 }
 
 impl Attempts {
+    /// A client that has waited for a former leader to return is done once that accepts it.
     fn note_connection(&mut self, operation: &Operation<'_>) {
-        self.connected += usize::from(self.dialers.contains(&operation.process));
+        self.spread.remove(operation.node);
+        let is_of_dialer = self.dialers.is_empty() || self.dialers.contains(&operation.process);
+        self.connected += usize::from(is_of_dialer && !self.spread.is_empty());
     }
 
-    fn add_dial(&mut self, operation: &Operation<'_>) {
+    fn add_dial(&mut self, operation: &Operation<'_>, is_of_writer: bool) {
         self.dials.add(operation);
-        remember(&mut self.dialers, operation);
+        if is_of_writer {
+            remember(&mut self.dialers, operation);
+        }
         let began = operation.began();
         let (count, time) = self.spread.entry(operation.node.into()).or_insert((0, began..began));
         *count += 1;
         time.end = time.end.max(if operation.is_last { operation.ended } else { began });
-    }
-
-    fn is_dialer_served(&self) -> bool {
-        !self.dialers.is_disjoint(&self.served)
     }
 
     /// Whether the client has kept dialing a node. One that tries its addresses in turn connects
@@ -113,9 +118,13 @@ impl Attempts {
         let Some((count, time)) = self.spread.get(node) else { return false };
         *count > self.connected && time.end >= time.start + HANG
     }
+
+    fn is_writer_cut_off(&self) -> bool {
+        !self.dialers.is_empty() && self.dialers.is_disjoint(&self.served)
+    }
 }
 
-fn remember(processes: &mut BTreeSet<Option<i32>>, operation: &Operation<'_>) {
+fn remember(processes: &mut Processes, operation: &Operation<'_>) {
     if processes.len() < PROCESSES_MAX {
         processes.insert(operation.process);
     }

@@ -4,31 +4,82 @@
 //! is usually there, and has the project again: as each node sees it, and as each run has saved it.
 
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 use faultline_os::private_root::PrivateRoot;
 
 use crate::Program;
 use crate::system_file::file::COPIES;
 
-/// Lists those below the working directory of a program. One that names a copy, as with
-/// `node.root`, sees them all.
-pub(super) fn in_sight_of(program: &Program, run: &Path) -> Vec<PathBuf> {
-    let start = program.directory.as_ref().and_then(|it| it.canonicalize().ok());
-    let Some(runs) = run.parent().filter(|_| start.is_some_and(|it| run.starts_with(it))) else {
-        return Vec::new();
-    };
-    let nodes = entries(&run.join("data"));
-    let mut copies = Vec::from_iter(nodes.flat_map(|node| PrivateRoot::directories(&node)));
-    if copies.iter().any(|copy| names(program, copy)) {
-        return Vec::new();
-    }
-    let runs = entries(runs).filter(|it| it == run || it.join("run.json").exists());
-    copies.extend(runs.map(|run| run.join(COPIES)));
-    copies
+/// Where commands write by default.
+const OUTPUTS: [&str; 4] = ["runs", "campaign", "search", "audit"];
+/// A campaign has its runs in `runs/ENTRY/NAME`.
+const DEPTH_MAX: usize = 3;
+/// Drivers may start a hundred times a second, beside a thousand stored runs.
+const LOOK_PAUSE: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+pub(super) struct Copies {
+    /// The absolute path of the run directory.
+    run: PathBuf,
+    /// When the other runs were last listed. What was hidden then stays hidden.
+    last_look: Mutex<Option<Instant>>,
 }
 
-fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    directory.read_dir().into_iter().flatten().flatten().map(|entry| entry.path())
+impl Copies {
+    pub(super) fn new(run: PathBuf) -> Self {
+        Self { run, last_look: Mutex::default() }
+    }
+
+    /// Lists those to hide from a program. One that names a copy, as with `node.root`, sees all.
+    pub(super) fn in_sight_of(&self, program: &Program) -> Vec<PathBuf> {
+        let start = program.directory.as_ref().and_then(|it| it.canonicalize().ok());
+        let Some(start) = start.filter(|it| self.run.starts_with(it)) else { return Vec::new() };
+        let nodes = directories(&self.run.join("data"));
+        let mut copies = Vec::from_iter(nodes.flat_map(|node| PrivateRoot::directories(&node)));
+        copies.push(self.run.join(COPIES));
+        if copies.iter().any(|copy| names(program, copy)) {
+            return Vec::new();
+        }
+        if self.is_time_to_look() {
+            copies.extend(self.other_runs(&start).iter().map(|run| run.join(COPIES)));
+        }
+        copies
+    }
+
+    fn is_time_to_look(&self) -> bool {
+        let mut last = self.last_look.lock().expect("no thread panics while it holds the time");
+        let is_due = last.is_none_or(|last| last.elapsed() >= LOOK_PAUSE);
+        if is_due {
+            *last = Some(Instant::now());
+        }
+        is_due
+    }
+
+    /// Lists the runs beside this one, and those in the usual places.
+    fn other_runs(&self, start: &Path) -> Vec<PathBuf> {
+        let beside = self.run.parent().into_iter().flat_map(|parent| runs_below(parent, 1));
+        let usual = OUTPUTS.iter().flat_map(|name| runs_below(&start.join(name), DEPTH_MAX));
+        beside.chain(usual).collect()
+    }
+}
+
+fn runs_below(directory: &Path, depth: usize) -> Vec<PathBuf> {
+    let mut runs = Vec::new();
+    for inner in directories(directory) {
+        if inner.join("run.json").exists() {
+            runs.push(inner);
+        } else if depth > 1 {
+            runs.extend(runs_below(&inner, depth - 1));
+        }
+    }
+    runs
+}
+
+fn directories(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = directory.read_dir().into_iter().flatten().flatten();
+    entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir())).map(|it| it.path())
 }
 
 fn names(program: &Program, directory: &Path) -> bool {

@@ -20,6 +20,7 @@ use netns::Namespace;
 
 pub use self::catalog::Command;
 use self::catalog::Origin;
+use self::copies::Copies;
 pub use self::data::{Data, DataCopy, Listing};
 pub use self::template::Prefix;
 use super::file::secrets::fill_in_references;
@@ -45,8 +46,7 @@ pub struct InstalledSuite {
     /// The name of the template, if the commands are those of one.
     pub template: Option<String>,
     launcher: Launcher,
-    /// The absolute path of the run directory.
-    run: PathBuf,
+    copies: Copies,
     scopes: Arc<BTreeMap<String, Scope>>,
     /// The nodes that serve clients.
     pub serving: Vec<String>,
@@ -70,7 +70,7 @@ impl InstalledSuite {
             spawner: setup.spawner.clone(),
             template: None,
             launcher: nodes.launcher().clone(),
-            run: setup.directory.path().canonicalize()?,
+            copies: Copies::new(setup.directory.path().canonicalize()?),
             scopes: nodes.scopes(),
             serving: layout.serving(),
         };
@@ -221,7 +221,7 @@ impl InstalledSuite {
         }
         let mut placement = program.placement(site.namespace, site.memory.as_ref());
         if node.is_none() {
-            placement.hidden = copies::in_sight_of(&program, &self.run);
+            placement.hidden = self.copies.in_sight_of(&program);
         }
         Ok((program, placement))
     }

@@ -121,7 +121,9 @@ fn simpler_values(value: &Value) -> Vec<Value> {
 fn simpler_mappings(fields: &Map<String, Value>) -> Vec<Value> {
     let mut mappings = Vec::new();
     for (key, value) in fields {
-        if !NEVER_LEFT_OUT.contains(&key.as_str()) {
+        // Without its event, a wait would last for its whole limit.
+        let ends_wait = key == "until" && fields.contains_key("wait");
+        if !ends_wait && !NEVER_LEFT_OUT.contains(&key.as_str()) {
             let mut without = fields.clone();
             without.remove(key);
             mappings.push(Value::Object(without));

@@ -177,6 +177,11 @@ impl Validation<'_> {
     /// Refuses an event that the system does not report.
     pub(super) fn observable(&mut self, path: &[Segment], trigger: &Trigger) {
         let system = &self.workload.system;
+        if let Trigger::Requests(_) = trigger
+            && let Some(message) = without_tcp(Platform::of(system), system.links)
+        {
+            self.require(false, &extended(path, [trigger.key().into()]), message);
+        }
         if system.maelstrom.is_some()
             && let Some(message) = unobservable(trigger)
         {
@@ -185,17 +190,14 @@ impl Validation<'_> {
         let Some(file) = SystemFile::of(system) else { return };
         let name = &file.name;
         let message = match trigger {
-            Trigger::Operations(_) | Trigger::Served(_) => return,
-            Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_) | Trigger::Requests(_)
+            Trigger::Operations(_) | Trigger::Requests(_) | Trigger::Served(_) => return,
+            Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_)
                 if !file.is_existing_cluster() =>
             {
                 return;
             }
             Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_) => {
                 format!("{name} is an existing cluster, whose processes Faultline cannot watch")
-            }
-            Trigger::Requests(_) => {
-                format!("{name} is an existing cluster, whose traffic Faultline cannot see")
             }
             Trigger::Leader(_) if file.reports_leader() => return,
             Trigger::Leader(_) => file.why_leader_is_unknown(),

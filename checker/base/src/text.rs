@@ -28,9 +28,17 @@ pub fn seconds(nanoseconds: u64) -> String {
 pub fn describe_moment(history: &History, event: usize) -> String {
     if history.has_times() {
         seconds(history.time(event))
+    } else if shares_line(history, event) {
+        format!("event {}", event + 1)
     } else {
         format!("line {}", history.line(event))
     }
+}
+
+/// Whether the line of an event does not identify it, as in a JSON array on one line.
+fn shares_line(history: &History, event: usize) -> bool {
+    let mut around = event.saturating_sub(1)..history.events().min(event + 2);
+    around.any(|other| other != event && history.line(other) == history.line(event))
 }
 
 /// Says when an operation was invoked.

@@ -105,7 +105,7 @@ impl Unrecovered {
             Failure::Broken => "met a refused or closed connection".into(),
             Failure::FormerLeader => "wrote where the new leader does not see it".into(),
             Failure::NoWrite => {
-                "got no response, and it never wrote again (if it had nothing to write, let the \
+                "were not served, and it never wrote again (if it had nothing to write, let the \
                  test write after the failover)"
                     .into()
             }

@@ -22,7 +22,7 @@ mod zookeeper;
 pub(crate) use self::dialogue::{Answer, Dialogue, Outcome, Statement};
 pub(crate) use self::reader::RequestReader;
 pub(crate) use self::reply::Reply;
-pub(crate) use self::request::{Protocol, Request};
+pub(crate) use self::request::{LOGIN, Protocol, Request};
 
 fn first_word(text: &[u8]) -> String {
     let word = text.split(|byte| !byte.is_ascii_alphabetic()).find(|word| !word.is_empty());

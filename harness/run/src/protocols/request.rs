@@ -9,7 +9,7 @@ pub(super) const PREPARE: &str = "PREPARE";
 /// The name of a request that executes a statement whose text is not known.
 pub(super) const EXECUTE: &str = "EXECUTE";
 /// The name of the requests that open a session of PostgreSQL.
-pub(super) const LOGIN: &str = "login";
+pub(crate) const LOGIN: &str = "login";
 /// How a record of application data begins in TLS.
 const TLS_DATA: [u8; 2] = [23, 3];
 

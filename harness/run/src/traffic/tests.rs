@@ -482,3 +482,20 @@ fn request_that_hangs_to_the_end_of_a_fault_never_resumes_and_shows_nothing() {
     assert_eq!(scene.required(), []);
     assert_eq!(scene.finish::<Period>(Period::F).pop().unwrap().wait.unwrap().to, None);
 }
+
+#[test]
+fn writer_is_stranded_at_a_former_leader_that_accepts_it_and_refuses_its_login() {
+    let mut scene = Scene::new();
+    scene.call(1, &["INCR :1"]);
+    scene.fail_over(&["n2"]);
+    for _ in 0..3 {
+        let connection = scene.connect(1);
+        let startup = b"\0\0\0\x10\0\x03\0\0user\0a\0\0";
+        scene.add(connection, StreamEvent::Data(Side::Client, startup));
+        scene.add(connection, StreamEvent::Data(Side::Server, b"E\0\0\0\x0cC57P03\0\0"));
+        scene.wait(SECOND);
+    }
+    scene.process = 2;
+    scene.call(2, &["GET :1"]);
+    assert_eq!(scene.required().pop().map(|it| it.error), Some("57P03".into()));
+}

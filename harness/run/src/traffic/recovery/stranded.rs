@@ -12,6 +12,7 @@ use std::time::Duration;
 use checker::run_checks::commands::{Failure, Unrecovered};
 
 use super::failures::Failures;
+use crate::protocols::LOGIN;
 use crate::traffic::operation::{CONNECT, HANG, Operation};
 use crate::traffic::situation::Course;
 
@@ -32,35 +33,38 @@ pub(super) struct Stranded {
 struct Attempts {
     /// The writes for which the application has waited beyond a takeover.
     writes: Failures,
-    /// Its attempts to connect to former leaders.
+    /// Its failed attempts to connect or to log in to former leaders.
     dials: Failures,
-    /// By node: how many of those there were, and the time over which they were spread.
-    spread: BTreeMap<String, (usize, Range<Duration>)>,
+    /// By node and step: how many of those there were, and the time over which they were spread.
+    spread: BTreeMap<(String, Step), (usize, Range<Duration>)>,
     /// The writers that made them.
     dialers: Processes,
-    /// How often those have connected since. If only others have dialed, all connections count.
+    /// How often those have connected to other nodes since. Without any, all processes count.
     connected: usize,
-    /// The processes that some node has served since the takeover.
+    /// The processes that another node has served since the takeover.
     served: Processes,
+}
+
+/// A server that shuts down still accepts connections, and refuses only the login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    Connect,
+    Login,
 }
 
 impl Stranded {
     pub(super) fn add(&mut self, operation: &Operation<'_>, course: &Course) {
         let takeover = course.replaced(operation.node);
         let is_late = takeover.is_some_and(|at| at <= operation.began());
-        if !operation.is_trouble() && course.is_due_at(operation.began()) {
-            remember(&mut self.since_write.served, operation);
-        }
         if operation.answer.acknowledged > 0 && !course.is_deposed(operation.node) {
             self.last_write = Some(operation.ended);
             remember(&mut self.writers, operation);
             self.start_again();
-        } else if operation.is_connect() && !operation.is_trouble() {
-            self.since_write.note_connection(operation);
-        } else if operation.is_connect() && is_late {
-            self.since_write.add_dial(operation, self.writers.contains(&operation.process));
-        } else if operation.answer.statement.is_write && operation.is_unanswered() && is_late {
-            self.since_write.writes.add(operation);
+        } else if takeover.is_none() {
+            self.since_write.add_elsewhere(operation, course);
+        } else if is_late {
+            let is_of_writer = self.writers.contains(&operation.process);
+            self.since_write.add_at_former_leader(operation, is_of_writer);
         }
     }
 
@@ -94,20 +98,35 @@ impl Stranded {
 }
 
 impl Attempts {
-    /// A client that has waited for a former leader to return is done once that accepts it.
-    fn note_connection(&mut self, operation: &Operation<'_>) {
-        self.spread.remove(operation.node);
+    fn add_elsewhere(&mut self, operation: &Operation<'_>, course: &Course) {
+        if operation.is_trouble() || !course.is_due_at(operation.began()) {
+            return;
+        }
+        remember(&mut self.served, operation);
         let is_of_dialer = self.dialers.is_empty() || self.dialers.contains(&operation.process);
-        self.connected += usize::from(is_of_dialer && !self.spread.is_empty());
+        if operation.is_connect() && is_of_dialer && !self.spread.is_empty() {
+            self.connected += 1;
+        }
     }
 
-    fn add_dial(&mut self, operation: &Operation<'_>, is_of_writer: bool) {
+    fn add_at_former_leader(&mut self, operation: &Operation<'_>, is_of_writer: bool) {
+        if operation.answer.statement.is_write && operation.is_unanswered() {
+            self.writes.add(operation);
+        }
+        let Some(step) = Step::of(operation) else { return };
+        let key = (operation.node.to_string(), step);
+        if !operation.is_trouble() {
+            // A client that has waited for this node to return is done.
+            self.spread.remove(&key);
+            return;
+        }
+
         self.dials.add(operation);
         if is_of_writer {
             remember(&mut self.dialers, operation);
         }
         let began = operation.began();
-        let (count, time) = self.spread.entry(operation.node.into()).or_insert((0, began..began));
+        let (count, time) = self.spread.entry(key).or_insert((0, began..began));
         *count += 1;
         time.end = time.end.max(if operation.is_last { operation.ended } else { began });
     }
@@ -115,12 +134,22 @@ impl Attempts {
     /// Whether the client has kept dialing a node. One that tries its addresses in turn connects
     /// after each failure, and one that looks the leader up needs only a moment.
     fn insist_on(&self, node: &str) -> bool {
-        let Some((count, time)) = self.spread.get(node) else { return false };
-        *count > self.connected && time.end >= time.start + HANG
+        let mut own = self.spread.iter().filter(|((dialed, _), _)| dialed == node);
+        own.any(|(_, (count, time))| *count > self.connected && time.end >= time.start + HANG)
     }
 
     fn is_writer_cut_off(&self) -> bool {
         !self.dialers.is_empty() && self.dialers.is_disjoint(&self.served)
+    }
+}
+
+impl Step {
+    fn of(operation: &Operation<'_>) -> Option<Self> {
+        match operation.answer.statement.kinds.first()?.as_str() {
+            CONNECT => Some(Self::Connect),
+            LOGIN => Some(Self::Login),
+            _ => None,
+        }
     }
 }
 

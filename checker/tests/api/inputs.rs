@@ -105,7 +105,8 @@ fn wrapper_is_distinguished_from_a_value_and_an_error_from_none() {
     check(&history(r#"{"error":"a"}"#, r#"{"error":"b"}"#), &[], Invalid);
     check(&history("1", r#"{"Value":2,"Err":"OK"}"#), &[], Invalid);
     check(&history("1", r#"{"Value":null,"Err":"ErrNoKey"}"#), &[], Invalid);
-    check(&history("1", r#"{"Value":0,"Err":"connection refused"}"#), &[], Valid);
+    let refused = history("1", r#"{"Value":0,"Err":"connection refused"}"#);
+    check(&(refused + "{\"start\":5,\"end\":6,\"op\":\"read\",\"output\":1}\n"), &[], Valid);
     let head = "op,input,output";
     check(
         &table(head, &["write,1,", r#"cas,"[2,3]",mismatch"#, r#"cas,"[2,3]",0"#, "read,,1"]),

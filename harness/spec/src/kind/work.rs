@@ -82,7 +82,7 @@ pub struct Work {
     /// written, and `true` is an error.
     pub zero: Option<bool>,
     /// `list-append`, `rw-register`: the consistency model that transactions must satisfy, such as
-    /// `snapshot-isolation` (docs/checks.md#transactions-and-isolation-levels); default `strict-serializable`.
+    /// `snapshot-isolation` (docs/checks.md); default `strict-serializable`.
     #[serde(default, deserialize_with = "consistency_model")]
     #[schemars(schema_with = "consistency_models")]
     pub consistency: Option<Consistency>,

@@ -6,6 +6,8 @@ use crate::protocols::{Answer, Outcome};
 
 /// The kind of an attempt to connect.
 pub(super) const CONNECT: &str = "connect";
+/// The kinds that begin or commit a transaction of SQL or Redis.
+const TRANSACTION: [&str; 5] = ["BEGIN", "START", "COMMIT", "MULTI", "EXEC"];
 /// A request hangs once it has waited so long. At any moment, some are simply on their way.
 pub(super) const HANG: Duration = Duration::from_secs(1);
 /// No client has a shorter timeout. A request that was given up sooner has ended with its program.
@@ -43,6 +45,12 @@ impl Operation<'_> {
 
     pub(super) fn is_connect(&self) -> bool {
         self.answer.statement.kinds == [CONNECT]
+    }
+
+    /// Whether it writes, or begins or commits a transaction, which may write.
+    pub(super) fn may_write(&self) -> bool {
+        let statement = &self.answer.statement;
+        statement.is_write || statement.kinds.iter().any(|it| TRANSACTION.contains(&it.as_str()))
     }
 
     /// Whether the client waited in vain for a response that was due.

@@ -499,3 +499,22 @@ fn writer_is_stranded_at_a_former_leader_that_accepts_it_and_refuses_its_login()
     scene.call(2, &["GET :1"]);
     assert_eq!(scene.required().pop().map(|it| it.error), Some("57P03".into()));
 }
+
+#[test]
+fn handshake_that_hangs_at_a_former_leader_strands_only_a_client_whose_write_has_failed() {
+    for (command, expected) in
+        [("SET", Some(Failure::NoWrite)), ("MULTI", Some(Failure::NoWrite)), ("GET", None)]
+    {
+        let mut scene = Scene::new();
+        let old = scene.call(1, &["SET +OK"]);
+        scene.send(old, command);
+        scene.add(old, StreamEvent::Finished(Side::Client));
+        let new = scene.connect(1);
+        scene.send(new, "HELLO");
+        scene.fail_over(&["n2"]);
+        scene.wait(SECOND);
+        scene.add(new, StreamEvent::Finished(Side::Client));
+        scene.call(2, &["HELLO +OK", "GET :1"]);
+        assert_eq!(scene.required().pop().map(|it| it.failure), expected);
+    }
+}

@@ -1,9 +1,10 @@
 //! Finds a writer that is stranded at a former leader, although no kind of request has failed.
 //!
 //! For example, a JVM has cached the address of a leader that was killed. Its writer only dials,
-//! and never gets to send a write, while the test reads on another connection. Or its last write
-//! hangs until the test stops it. But a client that has nothing more to write can look the same. So
-//! such a run is unknown, unless a process that has written before now reaches nobody.
+//! and never gets to send a write, while the test reads on another connection. Or its write fails,
+//! and its next request hangs until the test stops it. But a client that has nothing more to write
+//! can look the same. So such a run is unknown, unless a process that has written before now
+//! reaches nobody.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -31,8 +32,10 @@ pub(super) struct Stranded {
 
 #[derive(Debug, Default)]
 struct Attempts {
-    /// The writes for which the application has waited beyond a takeover.
-    writes: Failures,
+    /// Whether a write has failed, so that the application had something to write.
+    has_failed_write: bool,
+    /// The requests for which it has waited beyond a takeover, such as a handshake before a retry.
+    hung: Failures,
     /// Its failed attempts to connect or to log in to former leaders.
     dials: Failures,
     /// By node and step: how many of those there were, and the time over which they were spread.
@@ -56,6 +59,10 @@ impl Stranded {
     pub(super) fn add(&mut self, operation: &Operation<'_>, course: &Course) {
         let takeover = course.replaced(operation.node);
         let is_late = takeover.is_some_and(|at| at <= operation.began());
+        // A request that was given up may become an operation only after its retry has succeeded.
+        let is_recent = self.last_write <= Some(operation.ended);
+        self.since_write.has_failed_write |=
+            is_recent && operation.may_write() && operation.is_trouble();
         if operation.answer.acknowledged > 0 && !course.is_deposed(operation.node) {
             self.last_write = Some(operation.ended);
             remember(&mut self.writers, operation);
@@ -79,7 +86,7 @@ impl Stranded {
     /// Describes its attempts. Unless they are required, they only explain a test that has failed.
     pub(super) fn summary(&self, course: &Course) -> Option<Unrecovered> {
         let attempts = &self.since_write;
-        let hung = attempts.writes.summary("write", course);
+        let hung = attempts.hung.summary("write", course).filter(|_| attempts.has_failed_write);
         if let Some(found) = hung.filter(|it| self.has_stopped_writing(it)) {
             return Some(Unrecovered { is_required: true, failure: Failure::NoWrite, ..found });
         }
@@ -110,8 +117,8 @@ impl Attempts {
     }
 
     fn add_at_former_leader(&mut self, operation: &Operation<'_>, is_of_writer: bool) {
-        if operation.answer.statement.is_write && operation.is_unanswered() {
-            self.writes.add(operation);
+        if operation.is_unanswered() {
+            self.hung.add(operation);
         }
         let Some(step) = Step::of(operation) else { return };
         let key = (operation.node.to_string(), step);

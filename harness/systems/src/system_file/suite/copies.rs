@@ -23,13 +23,13 @@ const LOOK_PAUSE: Duration = Duration::from_secs(1);
 pub(super) struct Copies {
     /// The absolute path of the run directory.
     run: PathBuf,
-    /// When the other runs were last listed. What was hidden then stays hidden.
-    last_look: Mutex<Option<Instant>>,
+    /// The copies of other runs, and when they were listed.
+    others: Mutex<Option<(Instant, Vec<PathBuf>)>>,
 }
 
 impl Copies {
     pub(super) fn new(run: PathBuf) -> Self {
-        Self { run, last_look: Mutex::default() }
+        Self { run, others: Mutex::default() }
     }
 
     /// Lists those to hide from a program. One that names a copy, as with `node.root`, sees all.
@@ -42,19 +42,17 @@ impl Copies {
         if copies.iter().any(|copy| names(program, copy)) {
             return Vec::new();
         }
-        if self.is_time_to_look() {
-            copies.extend(self.other_runs(&start).iter().map(|run| run.join(COPIES)));
-        }
+        copies.extend(self.of_other_runs(&start));
         copies
     }
 
-    fn is_time_to_look(&self) -> bool {
-        let mut last = self.last_look.lock().expect("no thread panics while it holds the time");
-        let is_due = last.is_none_or(|last| last.elapsed() >= LOOK_PAUSE);
-        if is_due {
-            *last = Some(Instant::now());
-        }
-        is_due
+    fn of_other_runs(&self, start: &Path) -> Vec<PathBuf> {
+        let mut others = self.others.lock().expect("no thread panics while it lists runs");
+        others.take_if(|(listed, _)| listed.elapsed() >= LOOK_PAUSE);
+        let (_, copies) = others.get_or_insert_with(|| {
+            (Instant::now(), self.other_runs(start).iter().map(|run| run.join(COPIES)).collect())
+        });
+        copies.clone()
     }
 
     /// Lists the runs beside this one, and those in the usual places.

@@ -175,7 +175,7 @@ impl Host {
         let last = self.noise.last()?;
         let slow = self.slow(first.from, last.to);
         let of = duration(last.to.saturating_sub(first.from));
-        let words = format!("{}; {} of {of} were lost", self.worst(), duration(slow));
+        let words = format!("{}; {} of {of} were lost to waiting", self.worst(), duration(slow));
         let (verdict, detail) = if !exempt.is_empty() {
             let names = exempt.join(" and ");
             (Verdict::Unknown, format!("the host was too slow to check {names}: {words}"))

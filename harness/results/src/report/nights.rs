@@ -83,9 +83,7 @@ pub(super) fn count(failure: &Failure) -> String {
     let count = match failure.status {
         Status::Gone => format!("in {earlier}; {passed} of its workloads passed on later builds"),
         Status::NotSeen if passes == 0 => {
-            format!(
-                "in {earlier}; no campaign of a later build has passed a run of the same workloads"
-            )
+            format!("in {earlier}; no later build has passed a run of the same workloads")
         }
         Status::NotSeen => {
             format!(

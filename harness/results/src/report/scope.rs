@@ -64,8 +64,9 @@ fn open(info: &RunInfo, verdict: &Judgement) -> Vec<String> {
     if !untested.is_empty() {
         open.push(format!("no {}", untested.join(", no ")));
     }
-    // The details of `availability` say why.
-    if verdict.check(availability::NAME).is_some() && verdict.check(progress::NAME).is_none() {
+    // The details of `availability` say why. The steps of a gate wait for progress themselves.
+    let lacks_progress = verdict.check(progress::NAME).is_none() && info.plan.guarantees.is_empty();
+    if verdict.check(availability::NAME).is_some() && lacks_progress {
         open.push(format!("{} was not checked", progress::NAME));
     }
     open

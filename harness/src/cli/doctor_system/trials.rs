@@ -85,7 +85,7 @@ impl Trials<'_> {
         let is_harmless = verdict.verdict == Verdict::Valid || is_chance;
 
         let clients = counted(workload.clients.count as usize, "client");
-        let result = if is_harmless { "no check objects" } else { "the checks object" };
+        let result = if is_harmless { "no check objects" } else { "some check does not pass" };
         step(
             format!("{clients}, without faults"),
             format!("{successes} operations succeeded, and {result}"),

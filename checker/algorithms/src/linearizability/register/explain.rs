@@ -168,7 +168,8 @@ impl<'a> Explainer<'a> {
             reason.shown.extend(shown);
             return reason;
         };
-        steps.push(format!("It was definitely overwritten by {}.", describe(later)));
+        let value = if writer.is_some() { "It" } else { "The initial value" };
+        steps.push(format!("{value} was definitely overwritten by {}.", describe(later)));
         shown.push(later);
         if proof != later {
             steps.push(format!("The new value was read by {}.", describe(proof)));

@@ -185,7 +185,8 @@ fn roles(run_data: &RunData, run_verdict: &Judgement) -> String {
              observed.</p>\n"
             .into();
     }
-    let title = "Roles: blue leader (with its term), yellow candidate, pale follower, gap down";
+    let title =
+        "Roles: blue leader (with its term), yellow candidate, pale follower, gap down or no role";
     let height = LANE_HEIGHT * run_data.lanes.len() as f64;
     chart(title, run_data, run_verdict, height, |scale| {
         let mut svg = String::new();

@@ -105,7 +105,7 @@ impl Unrecovered {
             Failure::Broken => "met a refused or closed connection".into(),
             Failure::FormerLeader => "wrote where the new leader does not see it".into(),
             Failure::NoWrite => {
-                "were not served, and it never wrote again (if it had nothing to write, let the \
+                "got no result, and it never wrote again (if it had nothing to write, let the \
                  test write after the failover)"
                     .into()
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
-use checker::timeline::baseline::EXTRA_WAIT;
+use checker::timeline::baseline::{DEFAULT_LIMIT, EXTRA_WAIT};
 use faultline_base::random::stream;
 use faultline_base::recorder::{Line, WriteCount};
 use faultline_spec::plan::{Condition, Occurrence, PlannedFault, Step};
@@ -179,16 +179,25 @@ impl OccurrenceTask {
         recovery: impl Future<Output = Result<(), Lack>>,
     ) -> bool {
         let began = Instant::now();
-        let result = if self.events.recorder.first_fault().is_none() {
-            // A system that fails without any fault still gets its first one.
-            Some(recovery.await)
-        } else {
-            wait.has_violation.run_until_cancelled(recovery).await
+        let result = tokio::select! {
+            biased; // A simulation has to repeat itself.
+            () = self.has_failed(wait) => None,
+            result = recovery => Some(result),
         };
         let Some(Err(Lack { line, node })) = result else { return result.is_some() };
         let line = line.waited_ns(began.elapsed()).rule(self.rule as u64);
         self.events.recorder.record(Line { node, ..Line::note(Note::NoRecovery, line) });
         false
+    }
+
+    /// Resolves when a violation makes a wait for a recovery pointless. A system that fails without
+    /// any fault still gets its first one, if it serves in the usual time.
+    async fn has_failed(&self, wait: &RecoveryWait) {
+        let is_first = self.events.recorder.first_fault().is_none();
+        wait.has_violation.cancelled().await;
+        if is_first {
+            tokio::time::sleep(Duration::from_nanos(DEFAULT_LIMIT)).await;
+        }
     }
 
     /// Waits until the cluster has recovered, or says what it lacks.

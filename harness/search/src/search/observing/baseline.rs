@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checker::analysis::Unknown;
 use checker::history::Cause;
-use checker::run_checks::{commands, evidence, final_reads, invariants};
+use checker::run_checks::{commands, evidence, final_reads, invariants, recovery};
 use checker::verdict::Verdict;
 use checker_timeline::responses::is_served;
 
@@ -14,6 +14,9 @@ use crate::search::state::record::{Outcome, Record};
 impl Observed<'_> {
     pub(super) fn fill_baseline(&self, record: &mut Record) {
         record.cannot_pass = self.why_cannot_pass(record);
+        let has_not_recovered =
+            self.check(recovery::NAME).is_some_and(|it| it.verdict != Verdict::Valid);
+        record.has_stalled = has_not_recovered || self.has_stopped_serving();
 
         let is_last_try = self.job.number > 0;
         if is_last_try && record.cannot_pass.is_some() && self.has_stopped_serving() {

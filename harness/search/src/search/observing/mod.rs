@@ -64,6 +64,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         outcome: Outcome::Failed(run.error.clone().unwrap_or_default()),
         unknown_cause: None,
         cannot_pass: None,
+        has_stalled: false,
         ended,
         took: run.took.as_secs_f64(),
         discarded: run.earlier.iter().map(|attempt| attempt.took_ms).sum::<u64>() as f64 / 1e3,

@@ -277,8 +277,8 @@ impl State {
     fn add_time(&mut self, record: &Record) {
         self.clock = self.clock.max(record.ended);
         self.starting += record.timing.start;
-        let has_stalled = record.violations.iter().any(|it| Stall::of(&it.fingerprint).is_some());
-        if has_stalled {
+        let shows_stall = record.violations.iter().any(|it| Stall::of(&it.fingerprint).is_some());
+        if shows_stall || record.has_stalled {
             self.stalled += record.took;
         }
         self.repeated += record.earlier.len() as u64;

@@ -156,6 +156,9 @@ pub(crate) struct Record {
     /// Of a baseline: why it is unknown, if other runs would be too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cannot_pass: Option<String>,
+    /// Of a baseline: whether its cluster stopped serving, although no fault was injected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_stalled: bool,
     /// When it ended, in seconds since the search began.
     pub(crate) ended: f64,
     /// How long it took, in seconds.

@@ -50,6 +50,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         outcome: Outcome::Checked,
         unknown_cause: None,
         cannot_pass: None,
+        has_stalled: false,
         ended: 1.0,
         took: 1.0,
         discarded: 0.0,

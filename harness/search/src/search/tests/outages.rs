@@ -163,6 +163,17 @@ fn every_cluster_waits_out_the_full_limit() {
 }
 
 #[test]
+fn baseline_that_stalls_counts_as_time_lost_to_stalls() {
+    for has_stalled in [false, true] {
+        let mut state = State::default();
+        let mut baseline = record(Purpose::Baseline, &history(), &[]);
+        baseline.has_stalled = has_stalled;
+        state.add(&Line::Run(Box::new(baseline)));
+        assert_eq!(state.mostly_stalls(), has_stalled);
+    }
+}
+
+#[test]
 fn search_that_mostly_stalls_can_shorten_the_wait_but_not_the_limit_of_a_finding() {
     let mut state = State::default();
     observe(&mut state, Stall::Outage, Certainty::Violation, false);

@@ -45,6 +45,13 @@ impl Observed<'_> {
         Some(Stalled::new(Stall::Other, Certainty::Suspected, summary))
     }
 
+    /// Returns the stall of a node that was away for longer than usual, and that no step saw
+    /// return. Only the end of the run would have shown whether it ever does.
+    pub(super) fn absent_node(&self) -> Option<Stalled> {
+        let missed = self.waits().filter(|it| it.is_for_node).find_map(|it| it.line.missed())?;
+        Some(Stalled::new(Stall::Node, Certainty::Suspected, missed))
+    }
+
     pub(super) fn outages(&self) -> Outages<'_> {
         Outages::new(self.directory, &self.history, self.run_verdict)
     }

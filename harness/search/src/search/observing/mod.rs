@@ -32,7 +32,7 @@ use super::job::Job;
 use super::scenarios::crash_points;
 use super::scenarios::scenario::{ABSENCES, Family, Scenario};
 use super::state::record::{Outcome, Played, Purpose, Record, Sighting, UnknownCause};
-use super::state::stalls::{Certainty, Stall};
+use super::state::stalls::Certainty;
 use super::timing::{MissedFailover, Timing};
 use crate::runner::{Run, RunResult};
 
@@ -113,8 +113,6 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         record.unknown_cause = None;
         record.suspicions.clear();
         record.cannot_pass = None;
-        // A node that is not ready may only have lacked the time.
-        record.violations.retain(|it| Stall::of(&it.fingerprint) != Some(Stall::Node));
     } else if record.scenarios.is_empty() {
         record.scenarios = job.scenarios.iter().map(never_began).collect();
     }

@@ -88,8 +88,10 @@ impl Observed<'_> {
         let stalled = all.into_iter().flatten().max_by_key(|it| it.certainty);
         let stalled = match stalled {
             Some(stalled) => stalled,
-            // An interruption ends every wait, so those say nothing.
-            None if self.was_interrupted => self.unfinished_recovery()?,
+            None if self.was_interrupted => self
+                .absent_node()
+                .or_else(|| self.unfinished_recovery())
+                .or_else(|| self.other_stall())?,
             None => self.other_stall()?,
         };
         Some(self.sighting_of(stalled))
@@ -328,7 +330,7 @@ impl Observed<'_> {
 
     fn describe_long_wait(&self, wait: &Wait<'_>) -> Option<String> {
         match wait.line.missed() {
-            Some(missed) if wait.is_for_node() => Some(missed.to_string()),
+            Some(missed) if wait.is_for_node => Some(missed.to_string()),
             Some(_) => self.missed_writes(wait).map(String::from),
             None => {
                 let first = self.next_write(wait.time.start)?;

@@ -4,6 +4,7 @@ mod archive;
 mod catalog;
 mod data_loss;
 mod findings;
+mod interruptions;
 mod outages;
 mod settings;
 mod snapshots;

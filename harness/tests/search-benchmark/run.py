@@ -91,17 +91,20 @@ def run(job: Job, file: Path | None, options: argparse.Namespace) -> dict | None
     if options.jobs:
         command.append(f"--jobs={options.jobs}")
     suffix = "" if job.binary == options.faultline else "-against"
-    return search(command, options.out / f"{job.system}-seed{job.seed}{suffix}")
+    return search(command, options.out / f"{job.system}-seed{job.seed}{suffix}", options.faultline)
 
 
-def search(command: list, out: Path) -> dict | None:
+def search(command: list, out: Path, faultline: str) -> dict | None:
     log = Path(f"{out}.log")
     with log.open("a") as file:
         code = subprocess.call([*command, f"--resume={out}"], stdout=file, stderr=file)
     if code not in (0, 1, 3):
         print(f"{out.name}: the search exited with {code}; see {log}", file=sys.stderr)
         return None
-    result = json.loads((out / "search.json").read_text())
+    # Builds group and date findings differently, so one of them reads the runs of all.
+    merged = Path(f"{out}-merged")
+    subprocess.run([faultline, "merge", out, f"--out={merged}"], capture_output=True, check=False)
+    result = json.loads((merged / "search.json").read_text())
     lines = [f"{out.name}: exit code {code}, {result['scenarios']} scenarios, {result['time']}"]
     for finding in result["findings"]:
         rate = "{hits} of {runs}".format(**finding["confirming"])

@@ -146,6 +146,7 @@ fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
 
 /// Merges a group into another: as more occurrences of its fingerprint, or as a further symptom.
 fn absorb(first: &mut Group, other: Group) {
+    first.first = first.first.min(other.first);
     if has_fingerprint(first, &other.fingerprint) {
         first.add_occurrences(other.count, &other.circumstances);
         let next = first.next.take().into_iter().chain(other.next);

@@ -467,3 +467,15 @@ fn symptoms_of_the_same_faults_in_one_run_are_one_finding_with_the_worst_title()
     assert_eq!(findings(&[&["kill"]]), ["state-digests: differ; kill; 1 more"]);
     assert_eq!(findings(&[]).len(), 2);
 }
+
+#[test]
+fn finding_was_first_seen_with_the_earliest_of_its_symptoms() {
+    let kill = workload(&[&["kill"]]);
+    let explored = record(Purpose::Explore(Family::Crash), &kill, &[IMPOSSIBLE]);
+    let repeated = record(Purpose::Confirm, &kill, &[IMPOSSIBLE, LOST]);
+    let mut state = State::default();
+    state.add(&Line::Run(Box::new(Record { ended: 70.0, ..explored })));
+    state.add(&Line::Run(Box::new(Record { ended: 140.0, ..repeated })));
+    let findings = grouped(&state.findings, &Known::default());
+    assert_eq!(Vec::from_iter(findings.iter().map(|it| (&*it.title, it.first))), [(LOST, 70.0)]);
+}

@@ -74,6 +74,11 @@ impl Job {
     }
 }
 
+/// Whether a rule gives a client a status of HTTP instead of its response.
+pub(super) fn injects_status(rule: &Value) -> bool {
+    list(&rule["sequence"]).iter().any(|step| step["all_of"][0]["responses"]["instead"].is_number())
+}
+
 fn in_seconds(duration: Duration) -> Value {
     duration_words(Duration::from_secs(duration.as_secs())).into()
 }
@@ -106,10 +111,10 @@ impl Jobs<'_> {
     /// Whether a run may end after its first violation. One that is accepted, that every run has,
     /// or that rests on an injected status would cut every run short.
     pub(super) fn may_end_early(&self, job: &Job) -> bool {
-        matches!(job.purpose, Purpose::Explore(_))
+        !job.purpose.measures_system()
             && self.known.is_empty()
             && self.state.findings.groups().iter().all(|group| group.needs.has_fault())
-            && !job.scenarios.iter().any(Scenario::injects_status)
+            && !list(&job.workload["faults"]).iter().any(injects_status)
     }
 
     /// Returns the run without faults. A second one is longer and lighter, in case the first saw

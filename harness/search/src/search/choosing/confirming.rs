@@ -4,8 +4,9 @@
 //! repeat it, and remove the faults that it does not need. They compete with *exploring* runs,
 //! which look for other bugs.
 //!
-//! They get an eighth of the time so far, or a quarter if they decide whether a violation counts.
-//! Only a run that decides the exit code is exempt, and one that takes nothing from exploring.
+//! They get an eighth of the time so far, or a quarter if they decide whether a violation counts,
+//! and at most a quarter of the clusters at once. Only a run that decides the exit code is exempt,
+//! and one that takes nothing from exploring.
 
 use std::collections::BTreeMap;
 
@@ -52,6 +53,10 @@ fn ends_in_time(jobs: &Jobs<'_>, group: &Group) -> bool {
 /// Whether the next run of a group comes before exploring.
 fn is_within_budget(jobs: &Jobs<'_>, group: &Group) -> bool {
     let running = jobs.running.iter().filter(|job| job.purpose == Purpose::Confirm).count();
+    // A run may stall for minutes, and its time counts only when it has ended.
+    if running as f64 >= 2.0 * FRACTION * jobs.clusters_max as f64 {
+        return false;
+    }
     let used = jobs.state.spent(Purpose::Confirm).seconds + running as f64 * mean_seconds(jobs);
     let total: f64 = jobs.state.spent.values().map(|spent| spent.seconds).sum();
     if may_become_finding(jobs, group) {

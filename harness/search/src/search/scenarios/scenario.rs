@@ -141,18 +141,13 @@ impl Scenario {
         let requires_writes = |step: &Value| step["on"]["served"]["without"].is_string();
         match self.family {
             Family::NewCluster | Family::Commit => true,
-            // The first storm takes its pace from the start of the cluster.
+            // The first storm keeps the pace that it is written for.
             Family::Storm => self.rank.round == 0,
             Family::Crash | Family::Rest | Family::Disk | Family::Hook => {
                 !self.steps.iter().any(requires_writes)
             }
             _ => false,
         }
-    }
-
-    /// Whether a client gets a status of HTTP instead of its response.
-    pub(crate) fn injects_status(&self) -> bool {
-        self.steps.iter().any(|step| step["all_of"][0]["responses"]["instead"].is_number())
     }
 
     /// Whether its victim is the leader.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{record, subject, timing};
 use crate::search::choosing::order::Chooser;
 use crate::search::choosing::settings;
-use crate::search::job::{Job, Jobs};
+use crate::search::job::{Job, Jobs, injects_status};
 use crate::search::reporting::gaps;
 use crate::search::scenarios::catalog::{Requests, scenarios};
 use crate::search::scenarios::crash_points::CrashPoint;
@@ -55,7 +55,10 @@ fn each_kind_of_request_loses_its_response_in_each_way_that_can_show_a_bug() {
         (count(Family::Response, "POST of clients"), count(Family::Response, "500")),
         (4, 0)
     );
-    assert!(all.iter().all(|it| it.injects_status() == it.name.contains("500 instead")));
+    for scenario in &all {
+        let has_status = scenario.rules().iter().any(injects_status);
+        assert_eq!(has_status, scenario.name.contains("500 instead"));
+    }
     let unreadable = all.iter().find(|it| it.name.contains("unreadable")).unwrap();
     assert_eq!(unreadable.steps[7]["all_of"][0]["responses"]["nth"], 8);
 }

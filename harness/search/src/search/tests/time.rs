@@ -268,3 +268,24 @@ fn scenarios_that_wait_for_a_failover_that_was_not_seen_are_postponed() {
         assert!(rank("partition leader") > rank("kill leader"), "{family:?}");
     }
 }
+
+#[test]
+fn repetitions_take_at_most_a_quarter_of_the_clusters_and_end_after_a_violation() {
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
+    for fault in ["kill", "pause", "partition", "terminate"] {
+        let seen = record(EXPLORE, &workload(&[&[fault]]), &[fault]);
+        state.add(&line(Record { took: 1_000.0, ..seen }));
+    }
+    let at_once = |clusters_max| {
+        let mut started = Vec::new();
+        loop {
+            let running = started.iter().collect();
+            let jobs = Jobs { running, clusters_max, ..jobs(&subject, &state) };
+            let Some(job) = before_exploring(&jobs) else { return started.len() };
+            assert!(jobs.may_end_early(&job));
+            started.push(job);
+        }
+    };
+    assert_eq!([1, 2, 8].map(at_once), [1, 1, 2]);
+}

@@ -61,10 +61,10 @@ impl Timing {
     }
 
     /// Returns the median of the failover times, because one may have been unlucky.
-    pub(super) fn usual_failover(&self) -> Duration {
+    pub(super) fn usual_failover(&self) -> Option<Duration> {
         let mut all = Vec::from_iter(self.takeovers());
         all.sort_by(f64::total_cmp);
-        all.get(all.len() / 2).map_or_else(|| self.t(1.0), |seconds| rounded(*seconds))
+        all.get(all.len() / 2).copied().map(rounded)
     }
 
     /// Returns a wait that only separates two steps, and so need not grow with a slow failover.

@@ -112,10 +112,12 @@ fn window_end(during: &Value) -> Option<Duration> {
     Some(Window::deserialize(during).ok()?.0.end)
 }
 
-/// Returns how many times slower the system fails over than the gate's storm assumes.
+/// Returns how many times slower the system fails over than the gate's storm assumes. As in a
+/// gate, a storm keeps its times until a failover has been measured.
 fn slowdown(timing: &Timing) -> u32 {
     let Time(assumed) = Time::deserialize(&GATE["failover"]).expect("the gate's storm has one");
-    (timing.usual_failover().div_duration_f64(assumed).round() as u32).max(1)
+    let failover = timing.usual_failover().unwrap_or(assumed);
+    (failover.div_duration_f64(assumed).round() as u32).max(1)
 }
 
 /// Multiplies the period of a rule, and the times of its steps.

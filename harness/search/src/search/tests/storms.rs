@@ -59,14 +59,27 @@ fn first_storm_loses_no_data_and_is_the_only_one_that_needs_no_failover_time() {
     let all = storms(&subject("etcd"), &timing());
     let early = Vec::from_iter(all.iter().filter(|it| it.needs_no_timing()));
     assert_eq!(early.len(), 1);
-    assert_eq!(early[0].needs.to_string(), "kill + packets + partition + pause + restart");
+    assert_eq!(
+        early[0].needs.to_string(),
+        "connections + kill + messages + packets + partition + pause + restart"
+    );
+}
+
+#[test]
+fn storm_is_slowed_down_by_a_measured_failover_and_not_by_a_slow_start() {
+    let subject = subject("etcd");
+    let length = |timing| storms(&subject, &timing)[0].storm.length().as_secs();
+    let unmeasured = Timing { start: 9.0, rate: 400.0, ..Timing::default() };
+    assert_eq!([unmeasured, timing()].map(length), [10, 30]);
 }
 
 #[test]
 fn single_server_has_storms_without_network_faults_or_pauses() {
     let one_node = [Setting::parse("system.nodes=1").unwrap()];
     let subject = Subject::load("etcd".as_ref(), &one_node, Default::default(), Default::default());
-    let kinds = kinds(&subject.unwrap());
+    let subject = subject.unwrap();
+    assert_eq!(storms(&subject, &timing())[0].name, "storm");
+    let kinds = kinds(&subject);
     assert!(kinds.contains("clock") && kinds.contains("kill"), "{kinds}");
     assert!(!["partition", "packets", "pause"].iter().any(|it| kinds.contains(it)), "{kinds}");
 }

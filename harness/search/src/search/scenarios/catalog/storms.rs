@@ -31,7 +31,7 @@ struct Addition {
 pub(super) fn storms(writers: &[Writer<'_>], points: &[CrashPoint]) -> Vec<Scenario> {
     let usual = &writers[0];
     let plain = plain_rules(usual);
-    let mut all = vec![scenario(usual, Family::Storm, "storm".into(), plain.clone())];
+    let mut all = Vec::new();
     for (name, added) in additions(usual) {
         all.push(scenario(usual, Family::Storm, name, [plain.clone(), added].concat()));
     }
@@ -67,12 +67,13 @@ fn plain_rules(writer: &Writer<'_>) -> Vec<Rule> {
     rules.filter_map(|rule| adapted(writer, rule)).collect()
 }
 
-/// Returns the name of each further storm that the system supports, and the rules that it adds.
+/// Returns the name of each storm that the system supports, and what it adds to the plain one.
 fn additions(writer: &Writer<'_>) -> Vec<(String, Vec<Rule>)> {
     let additions: Vec<Addition> =
         serde_yaml::from_str(include_str!("storms.yaml")).expect("the list is valid");
     let mut all = Vec::new();
     for Addition { name, guarantees, rules } in additions {
+        let is_plain = guarantees.is_empty() && rules.is_empty();
         let mut added = Rule::of_gate();
         added.retain(|rule| {
             !rule.needs.is_empty() && rule.needs.iter().all(|it| guarantees.contains(it))
@@ -80,7 +81,7 @@ fn additions(writer: &Writer<'_>) -> Vec<(String, Vec<Rule>)> {
         added.extend(rules);
         let added = Vec::from_iter(added.into_iter().filter_map(|rule| adapted(writer, rule)));
         let is_tested = |name: &String| added.iter().any(|rule| rule.needs.contains(name));
-        if !added.is_empty() && guarantees.iter().all(is_tested) {
+        if is_plain || !added.is_empty() && guarantees.iter().all(is_tested) {
             all.push((name, added));
         }
     }

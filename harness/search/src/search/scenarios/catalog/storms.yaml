@@ -1,6 +1,6 @@
 # The storms of a search. Each has the rules of the guarantee `survives-storm` that need no other
 # guarantee, those that need only its `guarantees`, and its own `rules`. Their times are for a
-# system as quick as that guarantee assumes.
+# system as quick as that guarantee assumes. They are played in this order.
 #
 # A correct system must survive every fault here. So none wipes a disk, skews a monotonic clock,
 # corrupts a file or tears a write within a page.
@@ -38,6 +38,8 @@
         - partition: { isolate: any, flapping: { up: 300ms, down: 500ms } }
         - partition: { shape: bridge }
         - partition: { shape: majorities-ring }
+
+- name: storm
 
 - name: storm with disk errors
   guarantees: [survives-slow-disk, survives-disk-errors]

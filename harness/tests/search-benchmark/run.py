@@ -4,6 +4,7 @@
 import argparse
 import json
 import re
+import shutil
 import statistics
 import subprocess
 import sys
@@ -103,8 +104,11 @@ def search(command: list, out: Path, faultline: str) -> dict | None:
         return None
     # Builds group and date findings differently, so one of them reads the runs of all.
     merged = Path(f"{out}-merged")
-    subprocess.run([faultline, "merge", out, f"--out={merged}"], capture_output=True, check=False)
+    shutil.rmtree(merged, ignore_errors=True)
+    subprocess.call([faultline, "merge", out, f"--out={merged}"], stdout=subprocess.DEVNULL)
     result = json.loads((merged / "search.json").read_text())
+    log_lines = [json.loads(line) for line in (out / "search.jsonl").read_text().splitlines()]
+    result["log"] = [line["run"] for line in log_lines if "run" in line]
     lines = [f"{out.name}: exit code {code}, {result['scenarios']} scenarios, {result['time']}"]
     for finding in result["findings"]:
         rate = "{hits} of {runs}".format(**finding["confirming"])
@@ -139,8 +143,19 @@ def print_table(
 
 
 def first_seen(pattern: str, result: dict) -> float | None:
-    showing = [it for it in result["findings"] if any(re.search(pattern, s) for s in symptoms(it))]
-    return min((finding["first_seconds"] for finding in showing), default=None)
+    """Returns when a run first showed the symptom. Its finding may have begun with another."""
+    times = []
+    for finding in result["findings"]:
+        if not any(re.search(pattern, symptom) for symptom in symptoms(finding)):
+            continue
+        times += [
+            run["ended"]
+            for run in result["log"]
+            for violation in run.get("violations", [])
+            if run["ended"] + 1 > finding["first_seconds"]
+            and re.search(pattern, f"{violation['fingerprint']}; needs: {finding['needs']}")
+        ]
+    return min(times, default=None)
 
 
 if __name__ == "__main__":

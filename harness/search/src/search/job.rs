@@ -31,6 +31,8 @@ pub(super) struct Job {
     pub(super) requires_progress: bool,
     /// Whether the search itself expects a healthy majority to serve.
     pub(super) expects_failover: bool,
+    /// Whether it repeats a stall, which only a wait for the whole limit can show.
+    pub(super) repeats_stall: bool,
     /// A longer wait for the cluster is a stall.
     pub(super) usual_wait: Duration,
     /// The time in which all rules can end, even if one stalls.
@@ -112,6 +114,7 @@ impl Jobs<'_> {
     /// or that rests on an injected status would cut every run short.
     pub(super) fn may_end_early(&self, job: &Job) -> bool {
         !job.purpose.measures_system()
+            && !job.repeats_stall
             && self.known.is_empty()
             && self.state.findings.groups().iter().all(|group| group.needs.has_fault())
             && !list(&job.workload["faults"]).iter().any(injects_status)
@@ -200,6 +203,7 @@ impl Jobs<'_> {
             requires_recovery: is_set("recovers_within") || is_set("recovers_to"),
             requires_progress: is_set("progress"),
             expects_failover: has_progress_limit(&workload) && !is_set("progress"),
+            repeats_stall: false,
             usual_wait: self.subject.usual_wait(&self.state.timing),
             full_duration: None,
             snapshots: self.subject.snapshots().cloned(),

@@ -4,9 +4,9 @@
 //! repeat it, and remove the faults that it does not need. They compete with *exploring* runs,
 //! which look for other bugs.
 //!
-//! They get an eighth of the time so far, or a quarter if they decide whether a violation counts,
-//! and at most a quarter of the clusters at once. Only a run that decides the exit code is exempt,
-//! and one that takes nothing from exploring.
+//! They get an eighth of the time so far, or a quarter if they decide whether a violation counts.
+//! None starts while they have more than a quarter of the running clusters. Only a run that decides
+//! the exit code is exempt, and one that takes nothing from exploring.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,8 @@ fn most_urgent(jobs: &Jobs<'_>, is_affordable: impl Fn(&Group) -> bool) -> Optio
     let mut groups = by_urgency(jobs).into_iter();
     let group = groups.find(|group| decides_exit_code(jobs, group) || is_affordable(group))?;
     let (_, workload) = group.next.clone()?;
-    Some(jobs.of_workload(Purpose::Confirm, workload))
+    let repeats_stall = group.stall().is_some();
+    Some(Job { repeats_stall, ..jobs.of_workload(Purpose::Confirm, workload) })
 }
 
 /// Without a finding, a stall that is only suspected leaves the search unknown. So no budget
@@ -54,7 +55,8 @@ fn ends_in_time(jobs: &Jobs<'_>, group: &Group) -> bool {
 fn is_within_budget(jobs: &Jobs<'_>, group: &Group) -> bool {
     let running = jobs.running.iter().filter(|job| job.purpose == Purpose::Confirm).count();
     // A run may stall for minutes, and its time counts only when it has ended.
-    if running as f64 >= 2.0 * FRACTION * jobs.clusters_max as f64 {
+    let has_enough_clusters = running as f64 > 2.0 * FRACTION * jobs.running.len() as f64;
+    if has_enough_clusters {
         return false;
     }
     let used = jobs.state.spent(Purpose::Confirm).seconds + running as f64 * mean_seconds(jobs);

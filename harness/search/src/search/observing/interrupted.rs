@@ -8,7 +8,9 @@ use std::ops::Range;
 use checker::analysis::Outages;
 
 use super::stalls::Stalled;
+use super::waits::Wait;
 use super::{Observed, seconds};
+use crate::search::state::record::Purpose;
 use crate::search::state::stalls::{Certainty, Stall};
 
 impl Observed<'_> {
@@ -24,9 +26,25 @@ impl Observed<'_> {
         [calm, latest].into_iter().find(|time| outages.has_outage(time))
     }
 
-    /// Returns what was wrong in an interrupted run that shows no outage: a lower rate, or failures
-    /// that have lasted for half of the usual wait.
-    pub(super) fn unfinished_recovery(&self) -> Option<Stalled> {
+    /// Returns what was wrong in an interrupted run that shows no outage. A repetition shows
+    /// nothing then, so that it does not count, and `--resume` plays it again.
+    pub(super) fn unfinished_stall(&self) -> Option<Stalled> {
+        if self.job.purpose == Purpose::Confirm {
+            return None;
+        }
+        self.absent_node().or_else(|| self.unfinished_recovery()).or_else(|| self.other_stall())
+    }
+
+    /// Returns the stall of a node that had used up its time to get ready. Only the final checks
+    /// would have shown whether it ever does. If writes succeed, a wait after a rule is for a node.
+    fn absent_node(&self) -> Option<Stalled> {
+        let mut for_nodes = self.waits().filter(|wait| wait.is_for_node() || wait.is_after_rule);
+        let missed = for_nodes.find(Wait::has_run_out)?.line.missed()?;
+        Some(Stalled::new(Stall::Node, Certainty::Suspected, missed))
+    }
+
+    /// Returns a lower rate, or failures that have lasted for half of the usual wait.
+    fn unfinished_recovery(&self) -> Option<Stalled> {
         let calm = self.last_calm()?;
         let length = calm.end - calm.start;
         if !self.is_long(&(0..2 * length)) {
@@ -43,13 +61,6 @@ impl Observed<'_> {
         let shortfall = incident.shortfall.as_ref()?;
         let summary = format!("{ended}, and the system was below its baseline ({shortfall})");
         Some(Stalled::new(Stall::Other, Certainty::Suspected, summary))
-    }
-
-    /// Returns the stall of a node that was away for longer than usual, and that no step saw
-    /// return. Only the end of the run would have shown whether it ever does.
-    pub(super) fn absent_node(&self) -> Option<Stalled> {
-        let missed = self.waits().filter(|it| it.is_for_node).find_map(|it| it.line.missed())?;
-        Some(Stalled::new(Stall::Node, Certainty::Suspected, missed))
     }
 
     pub(super) fn outages(&self) -> Outages<'_> {

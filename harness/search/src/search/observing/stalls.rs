@@ -80,6 +80,7 @@ impl Observed<'_> {
         // Of equally certain ones, the last is the worst.
         let all = [
             self.unready_node(),
+            self.unjoined_node(),
             self.degradation(),
             self.stuck_replica(),
             self.outage(),
@@ -88,10 +89,7 @@ impl Observed<'_> {
         let stalled = all.into_iter().flatten().max_by_key(|it| it.certainty);
         let stalled = match stalled {
             Some(stalled) => stalled,
-            None if self.was_interrupted => self
-                .absent_node()
-                .or_else(|| self.unfinished_recovery())
-                .or_else(|| self.other_stall())?,
+            None if self.was_interrupted => self.unfinished_stall()?,
             None => self.other_stall()?,
         };
         Some(self.sighting_of(stalled))
@@ -320,8 +318,15 @@ impl Observed<'_> {
         self.lines(Note::NotReady).next().map(|_| stalled())
     }
 
+    /// Returns the stall of a node that never passed its probe `rejoined` between two scenarios.
+    /// No final check sends that probe, so a repetition could not show it again.
+    fn unjoined_node(&self) -> Option<Stalled> {
+        let line = self.lines(Note::NoRecovery).find(|line| line.node.is_some())?;
+        Some(Stalled::new(Stall::Node, Certainty::Unexplained, FaultLine::of(line).missed()?))
+    }
+
     /// Returns a stall that breaks no guarantee, such as a wait that was missed or long.
-    fn other_stall(&self) -> Option<Stalled> {
+    pub(super) fn other_stall(&self) -> Option<Stalled> {
         let of_wait = |wait: Wait<'_>| Some((self.describe_long_wait(&wait)?, wait.time));
         let (summary, time) = self.waits().find_map(of_wait).or_else(|| self.missed_recovery())?;
         let summary = self.starting_adapters(&time).unwrap_or(summary);
@@ -330,7 +335,7 @@ impl Observed<'_> {
 
     fn describe_long_wait(&self, wait: &Wait<'_>) -> Option<String> {
         match wait.line.missed() {
-            Some(missed) if wait.is_for_node => Some(missed.to_string()),
+            Some(missed) if wait.is_for_node() => Some(missed.to_string()),
             Some(_) => self.missed_writes(wait).map(String::from),
             None => {
                 let first = self.next_write(wait.time.start)?;

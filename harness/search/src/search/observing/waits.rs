@@ -20,8 +20,6 @@ pub(super) struct Wait<'a> {
     pub(super) scenario: usize,
     /// Whether the faults of its last rule had all healed.
     pub(super) is_after_rule: bool,
-    /// Whether it was for a node to get ready, or to pass its probe `rejoined`.
-    pub(super) is_for_node: bool,
 }
 
 impl<'a> Wait<'a> {
@@ -44,12 +42,15 @@ impl<'a> Wait<'a> {
             rule = rules.get(..rule)?.iter().rposition(|it| !is_in_storm || !is_storm(it))?;
         }
         let scenario = job.scenario_of(rule)?;
-        let is_for_node = !line.event()["ready"].is_null() || is_after_rule && event.node.is_some();
-        is_for_cluster.then_some(Self { line, time, scenario, is_after_rule, is_for_node })
+        is_for_cluster.then_some(Self { line, time, scenario, is_after_rule })
     }
 
     pub(super) fn has_run_out(&self) -> bool {
         self.line.missed().is_some() && self.line.cut_short().is_none()
+    }
+
+    pub(super) fn is_for_node(&self) -> bool {
+        !self.line.event()["ready"].is_null()
     }
 
     pub(super) fn second_half(&self) -> Range<u64> {

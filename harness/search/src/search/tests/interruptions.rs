@@ -13,25 +13,38 @@ use crate::search::observing::observe;
 use crate::search::reporting::verdict::conclude;
 use crate::search::scenarios::scenario::Family;
 use crate::search::state::State;
-use crate::search::state::record::{Line, Purpose};
+use crate::search::state::record::{Line, Purpose, Record};
 use crate::search::state::stalls::Stall;
+use crate::search::subject::setup::merge;
 
 const SECOND: u64 = 1_000_000_000;
+const EXPLORE: Purpose = Purpose::Explore(Family::Crash);
 
-fn nemesis(index: u64, f: &str, node: Option<&str>, value: &Value) -> String {
-    let line = json!({
-        "index": index, "time": index * 100 * SECOND, "process": "nemesis", "type": "info",
-        "f": f, "node": node, "value": value,
-    });
-    format!("{line}\n")
+/// Returns a history in which writes succeed for 100 s, until a wait ends with this line.
+fn history(f: &str, node: Option<&str>, value: &Value) -> String {
+    let started = json!({ "f": "rule-started", "value": { "rule": 1, "waited_ns": 0 } });
+    let mut lines = vec![started];
+    for write in 0..100 {
+        let line = |stage| json!({ "process": 0, "type": stage, "f": "write", "value": write });
+        lines.extend(["invoke", "ok"].map(line));
+    }
+    lines.push(json!({ "f": f, "node": node, "value": value }));
+    lines.push(json!({ "f": "phase", "value": { "phase": "end", "interrupted": true } }));
+
+    let mut text = String::new();
+    for (index, line) in (0..).zip(lines) {
+        let time = index * SECOND / 2;
+        let mut event =
+            json!({ "index": index, "time": time, "process": "nemesis", "type": "info" });
+        merge(&mut event, &line);
+        text += &format!("{event}\n");
+    }
+    text
 }
 
-/// Returns a search whose only run was interrupted after this line.
-fn interrupted_after(f: &str, node: Option<&str>, value: &Value) -> State {
+/// Returns the record of a run that the end of the search has interrupted.
+fn interrupted(purpose: Purpose, history: &str) -> Record {
     let place = tempfile::tempdir().unwrap();
-    let history = nemesis(0, "rule-started", None, &json!({ "rule": 1, "waited_ns": 0 }))
-        + &nemesis(1, f, node, value)
-        + &nemesis(2, "phase", None, &json!({ "phase": "end", "interrupted": true }));
     std::fs::write(place.path().join("history.jsonl"), history).unwrap();
     let run_verdict = Judgement::of_checks(Vec::new());
     let run = Run {
@@ -46,45 +59,48 @@ fn interrupted_after(f: &str, node: Option<&str>, value: &Value) -> State {
     };
 
     let subject = subject("etcd");
-    let mut state = State { timing: timing(), ..State::default() };
-    let purpose = Purpose::Explore(Family::Crash);
+    let state = State { timing: timing(), ..State::default() };
     let job = jobs(&subject, &state).of_workload(purpose, workload(&[&["kill"], &["pause"]]));
-    state.add(&Line::Run(Box::new(observe(&job, &run, 200.0))));
-    state
+    observe(&job, &run, 200.0)
 }
 
-fn stalls(state: &State) -> Vec<Stall> {
-    state.findings.groups().iter().filter_map(|group| group.stall()).collect()
+fn stalls(record: &Record) -> Vec<Stall> {
+    record.violations.iter().filter_map(|it| Stall::of(&it.fingerprint)).collect()
+}
+
+fn wait_for_node(seconds: u64, is_cut_short: bool) -> String {
+    let wait = json!({
+        "event": { "ready": "n3" }, "missed": "n3 is away", "rule": 1,
+        "waited_ns": seconds * SECOND, "cut_short": is_cut_short.then_some(true),
+    });
+    history("waited", None, &wait)
 }
 
 #[test]
-fn node_that_is_away_for_longer_than_usual_keeps_the_search_from_passing() {
-    let of_step = json!({
-        "event": { "ready": "n3" }, "missed": "waited in vain", "rule": 1, "waited_ns": 60 * SECOND,
-    });
-    let between_rules = json!({ "missed": "did not rejoin", "rule": 2, "waited_ns": 60 * SECOND });
-    for state in [
-        interrupted_after("waited", None, &of_step),
-        interrupted_after("no-recovery", Some("n3"), &between_rules),
+fn node_that_has_used_up_its_time_keeps_the_search_from_passing() {
+    let after_rule = json!({ "missed": "n3 is away", "rule": 2, "waited_ns": 60 * SECOND });
+    for (history, reason) in [
+        (wait_for_node(60, false), "resume with more --time"),
+        (history("no-recovery", None, &after_rule), "resume with more --time"),
+        (history("no-recovery", Some("n3"), &after_rule), "unexplained: n3 is away"),
     ] {
-        assert_eq!(stalls(&state), [Stall::Node]);
+        let record = interrupted(EXPLORE, &history);
+        assert_eq!(stalls(&record), [Stall::Node]);
+        let mut state = State::default();
+        state.add(&Line::Run(Box::new(record)));
         let (code, why) = conclude(&state, state.findings.groups(), &Default::default());
         assert_eq!(code, ExitCode::Undecided);
-        assert!(why.contains("resume with more --time"), "{why}");
+        assert!(why.contains(reason), "{why}");
     }
 }
 
 #[test]
-fn node_that_has_only_just_restarted_is_no_stall() {
-    let wait = json!({
-        "event": { "ready": "n3" }, "missed": "was still waiting", "cut_short": true, "rule": 1,
-        "waited_ns": SECOND,
-    });
-    assert_eq!(stalls(&interrupted_after("waited", None, &wait)), []);
+fn node_that_still_had_time_is_at_most_a_suspicion() {
+    assert_eq!(stalls(&interrupted(EXPLORE, &wait_for_node(1, true))), []);
+    assert_eq!(stalls(&interrupted(EXPLORE, &wait_for_node(30, true))), [Stall::Other]);
 }
 
 #[test]
-fn replicas_that_did_not_agree_in_time_are_a_suspicion() {
-    let wait = json!({ "what": "slow to agree", "rule": 2, "waited_ns": 10 * SECOND });
-    assert_eq!(stalls(&interrupted_after("no-recovery", None, &wait)), [Stall::Other]);
+fn repetition_that_was_still_waiting_shows_nothing() {
+    assert_eq!(stalls(&interrupted(Purpose::Confirm, &wait_for_node(60, false))), []);
 }

@@ -270,22 +270,30 @@ fn scenarios_that_wait_for_a_failover_that_was_not_seen_are_postponed() {
 }
 
 #[test]
-fn repetitions_take_at_most_a_quarter_of_the_clusters_and_end_after_a_violation() {
+fn no_repetition_starts_while_they_have_more_than_a_quarter_of_the_clusters() {
     let subject = subject("etcd");
     let mut state = State { timing: timing(), ..State::default() };
-    for fault in ["kill", "pause", "partition", "terminate"] {
-        let seen = record(EXPLORE, &workload(&[&[fault]]), &[fault]);
-        state.add(&line(Record { took: 1_000.0, ..seen }));
-    }
-    let at_once = |clusters_max| {
-        let mut started = Vec::new();
-        loop {
-            let running = started.iter().collect();
-            let jobs = Jobs { running, clusters_max, ..jobs(&subject, &state) };
-            let Some(job) = before_exploring(&jobs) else { return started.len() };
-            assert!(jobs.may_end_early(&job));
-            started.push(job);
-        }
+    let seen = record(EXPLORE, &workload(&[&["kill"]]), &["lost write"]);
+    state.add(&line(Record { took: 1_000.0, ..seen }));
+    let idle = jobs(&subject, &state);
+    let repeating = idle.of_workload(Purpose::Confirm, Value::Null);
+    let exploring = idle.of_workload(EXPLORE, Value::Null);
+    let starts = |others: usize| {
+        let running = [vec![&repeating], vec![&exploring; others]].concat();
+        before_exploring(&Jobs { running, ..jobs(&subject, &state) }).is_some()
     };
-    assert_eq!([1, 2, 8].map(at_once), [1, 1, 2]);
+    assert_eq!([0, 2, 3].map(starts), [false, false, true]);
+}
+
+#[test]
+fn repetition_ends_after_a_violation_unless_it_repeats_a_stall() {
+    let subject = subject("etcd");
+    let ends_early = |fingerprint: &str| {
+        let mut state = State { timing: timing(), ..State::default() };
+        let seen = record(EXPLORE, &workload(&[&["kill"]]), &[fingerprint]);
+        state.add(&line(Record { took: 1_000.0, ..seen }));
+        let jobs = jobs(&subject, &state);
+        jobs.may_end_early(&before_exploring(&jobs).unwrap())
+    };
+    assert_eq!(["lost write", Stall::Outage.fingerprint()].map(ends_early), [true, false]);
 }

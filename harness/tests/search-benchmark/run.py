@@ -15,6 +15,7 @@ from typing import NamedTuple
 BUILT_IN = ["nomad", "consul", "etcd"]
 # Lost data breaks most invariants, whether or not the protocol has a bug.
 INTACT = r".*; needs: (?!.*(power_loss|disk error|\(at ))"
+LOSSES = ["power_loss", "disk error"]
 NODE_ID = r"nodes-alive.*new cluster"
 LOST_AFTER_KILL = r"(lost|stale).*; needs: (?!.*(power|disk)).*kill"
 # The symptom of each bug, as a pattern for `FINGERPRINT; needs: FAULTS`.
@@ -144,18 +145,23 @@ def print_table(
 
 def first_seen(pattern: str, result: dict) -> float | None:
     """Returns when a run first showed the symptom. Its finding may have begun with another."""
-    times = []
-    for finding in result["findings"]:
-        if not any(re.search(pattern, symptom) for symptom in symptoms(finding)):
-            continue
-        times += [
-            run["ended"]
-            for run in result["log"]
-            for violation in run.get("violations", [])
-            if run["ended"] + 1 > finding["first_seconds"]
-            and re.search(pattern, f"{violation['fingerprint']}; needs: {finding['needs']}")
-        ]
+    showing = [it for it in result["findings"] if any(re.search(pattern, s) for s in symptoms(it))]
+    times = [
+        run["ended"]
+        for finding in showing
+        for run in result["log"]
+        if run["ended"] + 1 > finding["first_seconds"]
+        and any(belongs_to(it, finding, pattern) for it in run.get("violations", []))
+    ]
     return min(times, default=None)
+
+
+def belongs_to(violation: dict, finding: dict, pattern: str) -> bool:
+    """Whether a violation is the symptom, and has no way to lose data that its finding lacks."""
+    needs = " + ".join(violation["needs"])
+    has_other_loss = any(it in needs and it not in finding["needs"] for it in LOSSES)
+    symptom = f"{violation['fingerprint']}; needs: {finding['needs']}"
+    return not has_other_loss and re.search(pattern, symptom) is not None
 
 
 if __name__ == "__main__":

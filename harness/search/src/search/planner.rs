@@ -88,6 +88,9 @@ impl Planner for SearchPlanner<'_> {
         let mut record = observe(&job, &run, self.now());
         record.requests.retain(|kind| !self.archive.state.requests.contains(kind));
         record.rare_requests.retain(|name| !self.archive.state.rare_requests.contains(name));
+        if job.repeats_stall && run.was_interrupted {
+            self.archive.state.findings.drop_old_violations(&mut record);
+        }
         let has_new_requests = !record.requests.is_empty();
 
         if matches!(record.outcome, Outcome::Failed(_)) {

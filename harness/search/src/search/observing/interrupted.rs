@@ -6,12 +6,12 @@
 use std::ops::Range;
 
 use checker::analysis::Outages;
+use checker::nemesis::{FaultLine, Note};
 
 use super::stalls::Stalled;
-use super::waits::Wait;
 use super::{Observed, seconds};
 use crate::search::state::record::Purpose;
-use crate::search::state::stalls::{Certainty, Stall};
+use crate::search::state::stalls::{Certainty, Stall, stall_limit};
 
 impl Observed<'_> {
     /// Returns the outage in which a run was interrupted, if that was long after the last fault.
@@ -35,12 +35,16 @@ impl Observed<'_> {
         self.absent_node().or_else(|| self.unfinished_recovery()).or_else(|| self.other_stall())
     }
 
-    /// Returns the stall of a node that had used up its time to get ready. Only the final checks
-    /// would have shown whether it ever does. If writes succeed, a wait after a rule is for a node.
+    /// Returns the stall of a node that had used up its time to return. Only the final checks would
+    /// have shown whether it ever does.
     fn absent_node(&self) -> Option<Stalled> {
-        let mut for_nodes = self.waits().filter(|wait| wait.is_for_node() || wait.is_after_rule);
-        let missed = for_nodes.find(Wait::has_run_out)?.line.missed()?;
-        Some(Stalled::new(Stall::Node, Certainty::Suspected, missed))
+        let limit = stall_limit(&self.job.workload)?.as_nanos() as u64;
+        let of_steps =
+            self.waits().filter(|it| it.is_for_node() && it.has_run_out()).map(|it| it.line);
+        let mut waits = of_steps.chain(self.lines(Note::NoRecovery).map(FaultLine::of));
+        let wait = waits.find(|it| it.waited_ns() >= Some(limit))?;
+        let summary = wait.missed().or_else(|| wait.what())?;
+        Some(Stalled::new(Stall::Node, Certainty::Suspected, summary))
     }
 
     /// Returns a lower rate, or failures that have lasted for half of the usual wait.

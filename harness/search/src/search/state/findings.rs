@@ -171,6 +171,15 @@ impl Findings {
         }
     }
 
+    /// Keeps only the stalls and the new violations of an interrupted repetition. With any other,
+    /// it would count as a whole run in which its stall did not recur.
+    pub(crate) fn drop_old_violations(&self, record: &mut Record) {
+        record.violations.retain(|it| {
+            Stall::of(&it.fingerprint).is_some()
+                || !self.seen.iter().any(|old| old.has_symptom_of(it))
+        });
+    }
+
     /// Counts a confirming run for its workload, with the violations that it showed.
     fn add_repetition(&mut self, record: &Record) {
         let repetitions = self.repetitions.entry(record.workload.to_string()).or_default();

@@ -110,8 +110,7 @@ pub(crate) fn with_progress_limit(workload: Value) -> Value {
     if has_progress_limit(&workload) {
         return workload;
     }
-    let limits = parse_duration(&workload["expect"]["stall_limit"])
-        .zip(parse_duration(&workload["duration"]));
+    let limits = stall_limit(&workload).zip(parse_duration(&workload["duration"]));
     let Some((wait, duration)) = limits else {
         return workload;
     };
@@ -133,8 +132,12 @@ pub(crate) fn has_progress_limit(workload: &Value) -> bool {
 
 /// Whether a run waits out the whole limit for recovery, and no shorter `stall_limit` ends it.
 pub(crate) fn has_full_recovery_time(workload: &Value) -> bool {
-    let limit = |key: &str| parse_duration(&workload["expect"][key]);
-    limit("stall_limit").is_none_or(|stall| Some(stall) >= limit("recovers_within"))
+    let recovery = parse_duration(&workload["expect"]["recovers_within"]);
+    stall_limit(workload).is_none_or(|stall| Some(stall) >= recovery)
+}
+
+pub(crate) fn stall_limit(workload: &Value) -> Option<Duration> {
+    parse_duration(&workload["expect"]["stall_limit"])
 }
 
 fn parse_duration(text: &Value) -> Option<Duration> {

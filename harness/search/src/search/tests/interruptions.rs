@@ -7,13 +7,13 @@ use checker::verdict::ExitCode;
 use serde_json::{Value, json};
 
 use super::catalog::jobs;
-use super::{subject, timing, workload};
+use super::{record, subject, timing, workload};
 use crate::runner::{Run, RunPlan, RunResult};
 use crate::search::observing::observe;
 use crate::search::reporting::verdict::conclude;
 use crate::search::scenarios::scenario::Family;
 use crate::search::state::State;
-use crate::search::state::record::{Line, Purpose, Record};
+use crate::search::state::record::{Line, Outcome, Purpose, Record};
 use crate::search::state::stalls::Stall;
 use crate::search::subject::setup::merge;
 
@@ -60,7 +60,9 @@ fn interrupted(purpose: Purpose, history: &str) -> Record {
 
     let subject = subject("etcd");
     let state = State { timing: timing(), ..State::default() };
-    let job = jobs(&subject, &state).of_workload(purpose, workload(&[&["kill"], &["pause"]]));
+    let mut workload = workload(&[&["kill"], &["pause"]]);
+    workload["expect"] = json!({ "stall_limit": "60s", "recovers_within": "60s" });
+    let job = jobs(&subject, &state).of_workload(purpose, workload);
     observe(&job, &run, 200.0)
 }
 
@@ -79,7 +81,9 @@ fn wait_for_node(seconds: u64, is_cut_short: bool) -> String {
 #[test]
 fn node_that_has_used_up_its_time_keeps_the_search_from_passing() {
     let after_rule = json!({ "missed": "n3 is away", "rule": 2, "waited_ns": 60 * SECOND });
+    let silent = json!({ "what": "n3 does not serve", "rule": 2, "waited_ns": 60 * SECOND });
     for (history, reason) in [
+        (history("no-recovery", None, &silent), "resume with more --time"),
         (wait_for_node(60, false), "resume with more --time"),
         (history("no-recovery", None, &after_rule), "resume with more --time"),
         (history("no-recovery", Some("n3"), &after_rule), "unexplained: n3 is away"),
@@ -98,9 +102,27 @@ fn node_that_has_used_up_its_time_keeps_the_search_from_passing() {
 fn node_that_still_had_time_is_at_most_a_suspicion() {
     assert_eq!(stalls(&interrupted(EXPLORE, &wait_for_node(1, true))), []);
     assert_eq!(stalls(&interrupted(EXPLORE, &wait_for_node(30, true))), [Stall::Other]);
+    let brief = json!({ "what": "replicas differ", "rule": 2, "waited_ns": 10 * SECOND });
+    let record = interrupted(EXPLORE, &history("no-recovery", None, &brief));
+    assert_eq!(stalls(&record), [Stall::Other]);
 }
 
 #[test]
 fn repetition_that_was_still_waiting_shows_nothing() {
     assert_eq!(stalls(&interrupted(Purpose::Confirm, &wait_for_node(60, false))), []);
+}
+
+#[test]
+fn stall_is_repeated_again_if_its_repetition_showed_only_an_old_violation() {
+    let mut state = State::default();
+    let seen = record(EXPLORE, &workload(&[&["kill"]]), &[Stall::Outage.fingerprint(), "stale"]);
+    state.add(&Line::Run(Box::new(seen)));
+    let next = |state: &State| state.findings.groups()[0].next.clone();
+    let before = next(&state);
+
+    let shown = record(Purpose::Confirm, &before.as_ref().unwrap().1, &["stale"]);
+    let mut cut = Record { outcome: Outcome::Interrupted, ..shown };
+    state.findings.drop_old_violations(&mut cut);
+    state.add(&Line::Run(Box::new(cut)));
+    assert_eq!(next(&state), before);
 }

@@ -23,9 +23,7 @@ pub fn check(traces: &[Trace]) -> CheckReport {
         let mut node = Configurations::default();
         for place in places(trace) {
             let expected = node.follow(place, &changes);
-            // A killed node may not have written the next line.
-            let is_last = place.seq + 1 == trace.lines.len();
-            if is_last {
+            if place.is_last() {
                 continue;
             }
             let Some((expected, why)) = expected else { continue };
@@ -58,6 +56,11 @@ fn configuration(event: &Event) -> Option<Configuration<'_>> {
 }
 
 impl<'a> Place<'a> {
+    /// Whether the trace ends here. A killed node may not have written the next line.
+    fn is_last(self) -> bool {
+        self.seq + 1 == self.trace.lines.len()
+    }
+
     /// The members that the node reports in this line or the next one.
     fn reports(self) -> Option<Configuration<'a>> {
         configuration(self.configures().unwrap_or_else(|| &self.line().event))
@@ -72,19 +75,24 @@ struct Changes<'a> {
     applied: BTreeMap<u64, Configuration<'a>>,
     /// The entries that a restarted node reported among its last ones, and that some node applied.
     applied_tails: HashSet<(u64, Hash)>,
+    /// Those of the last entries that some node appended, and then went on with the same members.
+    ordinary_tails: HashSet<(u64, Hash)>,
 }
 
 impl<'a> Changes<'a> {
     fn collect(traces: &'a [Trace]) -> Self {
+        let tails: HashSet<_> = traces.iter().flat_map(places).flat_map(last_entries).collect();
         let mut by_entry = HashMap::new();
+        let mut ordinary_tails = HashSet::new();
         for place in traces.iter().flat_map(places) {
             let Event::Appended { at } = &place.line().event else { continue };
             if let Some(new) = place.configures().and_then(configuration) {
                 by_entry.entry((at.index, at.hash)).or_insert((new, place));
+            } else if !place.is_last() {
+                ordinary_tails.extend(tails.get(&(at.index, at.hash)));
             }
         }
 
-        let tails: HashSet<_> = traces.iter().flat_map(places).flat_map(last_entries).collect();
         let mut applied = BTreeMap::new();
         let mut applied_tails = HashSet::new();
         for line in traces.iter().flat_map(|trace| &trace.lines) {
@@ -93,21 +101,26 @@ impl<'a> Changes<'a> {
             let change = by_entry.get(&(at.index, at.hash));
             applied.extend(change.map(|(configuration, _)| (at.index, configuration.clone())));
         }
-        Self { by_entry, applied, applied_tails }
+        Self { by_entry, applied, applied_tails, ordinary_tails }
     }
 
     /// The active members with the log of a node that restarts, if its last entries determine them.
     /// One that was applied somewhere proves the whole log before it, because hashes are chained.
     fn at_restart(&self, place: Place<'a>) -> Option<Configuration<'a>> {
-        last_entries(place).find_map(|entry| match self.by_entry.get(&entry) {
-            Some((members, _)) => Some(members.clone()),
-            None if self.applied_tails.contains(&entry) => {
-                let (index, _) = entry;
-                let (_, members) = self.applied.range(..=index).next_back()?;
-                Some(members.clone())
+        for entry @ (index, _) in last_entries(place) {
+            if let Some((members, _)) = self.by_entry.get(&entry) {
+                return Some(members.clone());
             }
-            None => None,
-        })
+            if self.applied_tails.contains(&entry) {
+                let (_, members) = self.applied.range(..=index).next_back()?;
+                return Some(members.clone());
+            }
+            // A node may crash between its log and its trace, so this entry may be a change.
+            if !self.ordinary_tails.contains(&entry) {
+                return None;
+            }
+        }
+        None
     }
 
     /// Returns the change that another trace shows for an entry. A trace cannot confirm itself.
@@ -247,6 +260,16 @@ mod tests {
         // members.
         unknown(check, &restart("3@1 d\nn1.2 1 members n1,n2,n3"));
         unknown(check, &restart("2@1 a,b\nn1.2 1 follower"));
+    }
+
+    #[test]
+    fn entry_that_no_trace_describes_may_have_changed_the_members() {
+        let restart = "n1.2 1 restart 3@1 a,b,c\nn1.2 1 members n1,n2,n3";
+        unknown(check, &format!("{LEADER}{restart}"));
+        unknown(check, &format!("{LEADER}n1.1 1 append 3@1 c\n{restart}"));
+        let who = "n1.2 does not use the members n1, n2, n3, n4, though it restarted with a log that has them";
+        let ordinary = format!("{LEADER}n1.1 1 append 3@1 c\nn1.1 1 follower\n{restart}");
+        refuted(check, &ordinary, who, &[]);
     }
 
     #[test]

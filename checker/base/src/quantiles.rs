@@ -40,8 +40,17 @@ impl Quantiles {
 
 /// Returns a quantile of sorted values, if there are any.
 pub fn quantile<T: Copy>(sorted: &[T], fraction: f64) -> Option<T> {
-    let rank = (fraction * sorted.len() as f64).ceil() as usize;
-    sorted.get(rank.saturating_sub(1)).copied()
+    sorted.get(nearest_rank(fraction, sorted.len()) - 1).copied()
+}
+
+/// Returns the rank of a named quantile among so many values. The smallest value has rank 1.
+pub fn rank(name: &str, count: usize) -> Option<usize> {
+    let (_, fraction) = QUANTILES.iter().find(|(known, _)| *known == name)?;
+    Some(nearest_rank(*fraction, count))
+}
+
+fn nearest_rank(fraction: f64, count: usize) -> usize {
+    ((fraction * count as f64).ceil() as usize).max(1)
 }
 
 /// Whether there is a quantile of this name.

@@ -9,7 +9,6 @@ pub mod counter_bounds;
 pub mod delivery;
 pub mod echo;
 pub mod eventual_counter;
-pub mod latency;
 pub mod lease;
 pub mod long_fork;
 pub mod monotonic_ids;

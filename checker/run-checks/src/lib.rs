@@ -29,6 +29,7 @@ pub mod evidence;
 pub mod faults_effective;
 pub mod final_reads;
 pub mod invariants;
+pub mod latency;
 pub mod members_agree;
 pub mod messages_per_operation;
 pub mod node_logs;

@@ -8,11 +8,10 @@ use checker_base::options::Options;
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
 use checker_history_checks::{
-    bank, bounded_staleness, counter_bounds, delivery, echo, eventual_counter, latency, lease,
-    long_fork, monotonic_ids, monotonic_reads, session_guarantees, set_full, stream, total_queue,
-    unique_ids,
+    bank, bounded_staleness, counter_bounds, delivery, echo, eventual_counter, lease, long_fork,
+    monotonic_ids, monotonic_reads, session_guarantees, set_full, stream, total_queue, unique_ids,
 };
-use checker_run_checks::{availability, state_digests};
+use checker_run_checks::{availability, latency, state_digests};
 use checker_timeline::host::{Exemption, Host};
 
 /// Checks a complete history.

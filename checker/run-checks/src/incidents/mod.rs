@@ -4,7 +4,7 @@
 //! as it did before (`end.rs`). A fault that starts in that time joins the incident. An outage or a
 //! series of elections that begins at another time is an incident without faults (`unprovoked.rs`).
 //!
-//! No exemption depends on an incident, so a longer one exempts nothing more.
+//! No exemption of a crash or an outage depends on an incident, so a longer one exempts no more.
 
 mod comparison;
 mod end;

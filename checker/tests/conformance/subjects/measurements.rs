@@ -112,7 +112,7 @@ let mut longest = 0;
 const QUANTILES: [(&str, usize); 6] =
     [("p50", 500), ("p90", 900), ("p95", 950), ("p99", 990), ("p99.9", 999), ("max", 1000)];
 
-/// Objectives such as "99 % of the successful reads take at most 5 ms".
+/// Objectives such as "99 % of the reads take at most 5 ms".
 struct Latency;
 
 impl Subject for Latency {
@@ -129,16 +129,15 @@ impl Subject for Latency {
 let (quantile, fraction) = random.pick(&QUANTILES);
         let f = ops[0].f.as_str();
         let limits = ops.iter().map(|op| op.end - op.start);
-        let limit = limits.filter(|limit| is_kept(&ops, f, fraction, *limit)).min();
+        let limit = limits.filter(|limit| is_kept(&ops, f, fraction, *limit) == Some(true)).min();
         let options = json!({"latency_max": {f: {quantile: limit}}});
         Case::new(ops, options)
     }
 
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let (f, limits) = case.options["latency_max"].as_object()?.iter().next()?;
-        Some(QUANTILES.iter().all(|(quantile, fraction)| {
-            limits[quantile].as_u64().is_none_or(|limit| is_kept(&case.ops, f, *fraction, limit))
-        }))
+        let (quantile, fraction) = QUANTILES.iter().find(|(it, _)| limits[it].is_u64())?;
+        is_kept(&case.ops, f, *fraction, limits[quantile].as_u64()?)
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
@@ -146,10 +145,16 @@ let (quantile, fraction) = random.pick(&QUANTILES);
     }
 }
 
-fn is_kept(ops: &[Op], f: &str, per_thousand: usize, limit: u64) -> bool {
-    let successes = ops.iter().filter(|op| op.f == f && op.is_ok());
-    let fast = successes.clone().filter(|op| op.end - op.start <= limit);
-    1000 * fast.count() >= per_thousand * successes.count()
+/// Returns None if that depends on a response for which no client has waited.
+fn is_kept(ops: &[Op], f: &str, per_thousand: usize, limit: u64) -> Option<bool> {
+    let (late, early): (Vec<_>, Vec<_>) =
+        ops.iter().filter(|op| op.f == f).partition(|op| op.end - op.start > limit);
+    let fast = early.iter().filter(|op| op.is_ok()).count();
+    let undecided = early.iter().filter(|op| op.outcome == Outcome::Info).count();
+    let all = fast + undecided + late.len();
+    let at_worst = 1000 * fast >= per_thousand * all;
+    let at_best = 1000 * (fast + undecided) >= per_thousand * all;
+    if at_worst == at_best { Some(at_best) } else { None }
 }
 
 /// Replicas of a deterministic state machine: the state is a function of the applied index.

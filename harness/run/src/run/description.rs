@@ -123,7 +123,7 @@ pub(super) fn plan(workload: &Workload, options: &Options) -> RunPlan {
     let work = &workload.workload;
     let mut checks = report_names(workload, &workload.checks());
     if !workload.expect.latency_max.is_empty() {
-        checks.push(checker::history_checks::latency::NAME.to_string());
+        checks.push(checker::run_checks::latency::NAME.to_string());
     }
     let must_recover =
         workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();

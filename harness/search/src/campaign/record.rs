@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use checker::History;
 use checker::analysis::Judgement;
-use checker::history_checks::latency;
 use checker::mutation::{self, Noticed};
 use checker::report::{CheckReport, LoggedCrash, Warning};
+use checker::run_checks::latency;
 use checker::run_checks::{availability, commands};
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;

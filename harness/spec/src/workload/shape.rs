@@ -396,7 +396,8 @@ pub struct Expectations {
     /// in `{ median: 400ms, max: 600ms }`.
     #[serde(default)]
     pub stable_latency: Option<LatencyLimits>,
-    /// The maximum latency of successful operations, as in `{ read: { p99: 5ms } }`.
+    /// The maximum latency of operations, as in `{ read: { p99: 5ms } }`. A request without a
+    /// response has missed it too, unless a fault or the recovery from one overlapped it.
     #[serde(default)]
     pub latency_max: BTreeMap<String, LatencyLimits>,
     /// The maximum time from the end of each fault to the next success.

@@ -29,6 +29,7 @@ mod rows;
 mod scans;
 mod states;
 mod stronger;
+mod strongest;
 mod subgraph;
 mod versions;
 
@@ -76,7 +77,14 @@ pub fn check_assuming(
     assumptions: Assumptions,
     limits: &Limits,
 ) -> Result<Findings, InvalidTransaction> {
-    check_within(history, model, consistency, assumptions, Budget::new(limits))
+    let budget = Budget::new(limits);
+    let mut findings = check_within(history, model, consistency, assumptions, budget)?;
+    if !findings.anomalies.is_empty()
+        && let Some(passed) = strongest::passed(history, model, assumptions, &findings, budget)
+    {
+        findings.report.detail += &format!("; {}", strongest::describe(&passed));
+    }
+    Ok(findings)
 }
 
 fn check_within(

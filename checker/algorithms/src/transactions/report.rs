@@ -162,14 +162,9 @@ fn proof(search: &Search, found: &FoundAnomaly) -> Proof {
     }
 }
 
-/// Summarises the anomalies: `G1a, G-single-item: not read-committed; at most read-uncommitted`.
+/// Summarises the anomalies: `found G1a, G-single-item: not read-committed`.
 fn summarize_anomalies(search: &Search, ruled_out: &RuledOut) -> String {
-    let list = |names: Vec<&str>| names.join(", ");
-    let anomalies = list(search.anomalies.iter().map(|found| found.anomaly.name()).collect());
-    let not = list(ruled_out.not().map(Consistency::name).collect());
-    let left = match list(ruled_out.strongest_left().map(Consistency::name).collect()) {
-        left if left.is_empty() => "every consistency model is ruled out".to_string(),
-        left => format!("at most {left}"),
-    };
-    format!("found {anomalies}: not {not}; {left}")
+    let anomalies = Vec::from_iter(search.anomalies.iter().map(|found| found.anomaly.name()));
+    let not = Vec::from_iter(ruled_out.not().map(Consistency::name));
+    format!("found {}: not {}", anomalies.join(", "), not.join(", "))
 }

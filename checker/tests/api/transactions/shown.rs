@@ -81,6 +81,27 @@ fn anomaly_that_the_model_allows_is_reported_without_a_violation() {
 }
 
 #[test]
+fn levels_after_at_most_are_the_strongest_that_pass() {
+    let misses_own_write = [
+        r#"0 invoke [["append", "x", 1]]"#,
+        r#"0 ok [["append", "x", 1]]"#,
+        r#"0 invoke [["r", "x", null]]"#,
+        r#"0 ok [["r", "x", []]]"#,
+    ];
+    for lines in [&misses_own_write[..], STALE] {
+        let history = history(lines);
+        let detail = findings(&history, ListAppend, Consistency::default()).report.detail;
+        let (_, named) = detail.split_once("at most ").expect(&detail);
+        let named = Vec::from_iter(named.split(", ").map(|it| it.parse::<Consistency>().unwrap()));
+        for level in Consistency::all() {
+            let passes = findings(&history, ListAppend, level).report.verdict == Verdict::Valid;
+            let is_claimed = named.iter().any(|strongest| strongest.is_at_least(level));
+            assert_eq!(passes, is_claimed, "{level}: {detail}");
+        }
+    }
+}
+
+#[test]
 fn long_fork_violates_snapshot_isolation_and_write_skew_does_not() {
     let fork = [
         r#"0 invoke [["append", "x", 1]]"#,

@@ -32,9 +32,10 @@ use super::backtracking::{Budget, Conclusion, conclude};
 /// Name of the check.
 pub const NAME: &str = "bounded-staleness";
 
-/// Checks every register of a history. Without a limit in the options, only values that no client
-/// wrote are violations. Each read is compared with the limits of staleness even after the time
-/// limit.
+const NO_BOUND: &str = "no bound was set; give the option `staleness_max` or `versions_behind_max`";
+
+/// Checks every register of a history. Without a limit in the options, it measures the staleness
+/// and cannot pass. Each read is compared with the limits of staleness even after the time limit.
 pub fn check(history: &History, options: &Options, limits: &Limits) -> CheckReport {
     let budget = Budget::start(limits);
     let objects = Objects::of(history);
@@ -198,6 +199,9 @@ impl Totals {
             };
             return Some(reason.into());
         };
+        if describe_limits(options).is_none() {
+            return Some(NO_BOUND.into());
+        }
         if let Some(limit) = options.staleness_max.filter(|limit| age <= *limit) {
             let limit = duration(limit);
             return Some(format!("no read began more than {limit} after the first write"));

@@ -31,11 +31,11 @@ fn read_may_be_as_old_as_the_limit_and_no_older() {
     let culprits = ["1 write 1 ok", "2 write 2 ok", "3 read -> 1 ok"];
     let words = "what was replaced 5.00 ms before; the limit is 4.00 ms";
     is_invalid(&evaluate(&text, Some(4), None), words, &culprits);
-    let report = check_valid(Model::BoundedStaleness, &text);
-    assert_eq!(
-        report.detail,
-        "3 reads, 1 of them stale: at most 5.00 ms old, and 1 version behind"
-    );
+    let unbounded = evaluate(&text, None, None);
+    assert_eq!(unbounded.verdict, Verdict::Unknown);
+    let measured = "3 reads, 1 of them stale: at most 5.00 ms old, and 1 version behind";
+    let expected = format!("{measured}; unknown: no bound was set");
+    assert!(unbounded.detail.starts_with(&expected), "{}", unbounded.detail);
 }
 
 #[test]

@@ -248,6 +248,13 @@ fn consumers_commit_only_where_clients_can() {
 }
 
 #[test]
+fn bounded_staleness_needs_a_bound() {
+    let text = GOOD.replacen("checks: [linearizable]", "checks: [bounded-staleness]", 1);
+    let error = read(&text).unwrap_err().to_string();
+    assert!(error.contains("`bounded-staleness` needs a bound"), "{error}");
+}
+
+#[test]
 fn register_whose_reads_may_be_old_is_checked_by_their_age() {
     let text = GOOD.replacen("checks: [linearizable]\n", "", 1).replacen(
         "recovers_within: 10s",

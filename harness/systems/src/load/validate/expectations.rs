@@ -162,13 +162,18 @@ impl Validation<'_> {
     }
 
     fn staleness(&mut self) {
-        let Some(Staleness { time, versions }) = self.workload.expect.staleness else { return };
+        let is_checked = self.workload.checks().contains(&Check::BoundedStaleness);
+        let Some(Staleness { time, versions }) = self.workload.expect.staleness else {
+            let message =
+                "`bounded-staleness` needs a bound: write `expect: { staleness: { time: 2s } }`";
+            self.require(!is_checked, &path!["checks"], message);
+            return;
+        };
         let path = path!["expect", "staleness"];
         let is_limited = time.is_some() || versions.is_some();
         self.require(is_limited, &path, "no limit is set: write `staleness: { time: 2s }`");
         let is_register = Check::BoundedStaleness.fits(self.workload.workload.model());
         self.require(is_register, &path, "stale reads can be allowed only for `kind: register`");
-        let is_checked = self.workload.checks().contains(&Check::BoundedStaleness);
         self.require(is_checked, &path, "this limit needs `bounded-staleness` in `checks`");
     }
 

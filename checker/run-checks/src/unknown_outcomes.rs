@@ -9,6 +9,7 @@ use checker_base::history::{Cause, History, NEVER, Outcome, View};
 use checker_base::report::message::masked;
 use checker_base::text::{name, printable};
 use checker_timeline::faults::faults;
+use checker_timeline::host::Host;
 use checker_timeline::responses::is_served;
 use checker_timeline::suite::Outline;
 
@@ -25,13 +26,19 @@ struct Request<'a> {
 
 /// Describes a kind of operation of which most had an unknown outcome outside the incidents of
 /// faults. The time before the first success belongs to the start of the cluster.
-pub(crate) fn of_most_operations(history: &History, incidents: &[Incident]) -> Option<String> {
+pub(crate) fn of_most_operations(
+    history: &History,
+    incidents: &[Incident],
+    host: &Host,
+) -> Option<String> {
+    let is_host_slow = host.has_slowed("drive");
     let first_success = history.views().find(|it| it.outcome() == Outcome::Ok)?.invoked_time();
     let of_faults = Vec::from_iter(incidents.iter().filter(|it| !it.faults.is_empty()));
     let mut kinds = BTreeMap::<&str, (usize, Vec<View<'_>>)>::new();
     for request in requests_since(history, first_success) {
         let operation = request.operation;
-        if !operation.failed_as_planned() && !request.meets(&of_faults) {
+        let is_due_to_host = is_host_slow && request.has_timed_out();
+        if !operation.failed_as_planned() && !request.meets(&of_faults) && !is_due_to_host {
             let (all, unknown) = kinds.entry(operation.kind()).or_default();
             *all += 1;
             unknown.extend(Some(operation).filter(|it| it.outcome() == Outcome::Info));
@@ -116,11 +123,12 @@ fn commonest_error<'a>(operations: &[View<'a>]) -> &'a str {
 
 #[cfg(test)]
 mod tests {
-    use checker_base::fixtures::history;
+    use checker_base::fixtures::{history, noise};
 
     use super::*;
 
     /// One write succeeds after so many milliseconds. Twenty more end as given, after a second.
+    /// The host is slow throughout.
     fn writes(success_ms: u64, others: &str) -> History {
         let mut lines = vec![
             (0, r#"nemesis info phase {"phase":"drive"}"#.to_string()),
@@ -131,6 +139,11 @@ mod tests {
             lines.push((process * 2_000, format!("{process} invoke write 2")));
             lines.push((process * 2_000 + 1_000, format!("{process} {others}")));
         }
+        for second in 0..42 {
+            let (_, line) = noise(second, 900, 0);
+            lines.push((second * 1_000 + 1_000, line.replace("heal", "drive")));
+        }
+        lines.sort_by_key(|(ms, _)| *ms);
         history(&Vec::from_iter(lines.iter().map(|(ms, line)| (ms * 1_000_000, line.as_str()))))
     }
 
@@ -146,8 +159,20 @@ mod tests {
 
     #[test]
     fn unknown_outcomes_count_and_definite_failures_do_not() {
-        let message = of_most_operations(&writes(2, "info write 2 locked"), &[]).unwrap();
+        let host = Host::default();
+        let message = of_most_operations(&writes(2, "info write 2 locked"), &[], &host).unwrap();
         assert!(message.contains("20 of 21 write operations") && message.ends_with("`locked`"));
-        assert_eq!(of_most_operations(&writes(2, "fail write 2 locked"), &[]), None);
+        assert_eq!(of_most_operations(&writes(2, "fail write 2 locked"), &[], &host), None);
+    }
+
+    #[test]
+    fn slow_host_explains_timeouts_and_no_response() {
+        for (others, is_explained) in [("info write 2", true), ("info write 2 forward", false)] {
+            let history = writes(2, others);
+            let host = Host::of(&history, Some(100_000_000));
+            assert!(host.has_slowed("drive"));
+            assert!(of_most_operations(&history, &[], &Host::default()).is_some());
+            assert_eq!(of_most_operations(&history, &[], &host).is_none(), is_explained);
+        }
     }
 }

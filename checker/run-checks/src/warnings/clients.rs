@@ -20,13 +20,14 @@ pub(super) fn timeouts_before_faults(run: &Run<'_>, host: &Host) -> Vec<String> 
     Vec::from_iter(message.filter(|_| !host.has_slowed("drive")))
 }
 
-/// Timeouts are unknown outcomes too, but need other advice.
+/// Timeouts are unknown outcomes too, but need other advice. A slow host explains only those: a
+/// response that no rule knows is the same on any host.
 pub(super) fn unknown_outcomes(run: &Run<'_>, host: &Host) -> Vec<String> {
     let has_timeouts = unknown_outcomes::timeouts_before_faults(run.history).is_some();
-    if host.has_slowed("drive") || has_timeouts || run.limits.has_not_recovered {
+    if has_timeouts || run.limits.has_not_recovered {
         return Vec::new();
     }
-    Vec::from_iter(unknown_outcomes::of_most_operations(run.history, run.incidents))
+    Vec::from_iter(unknown_outcomes::of_most_operations(run.history, run.incidents, host))
 }
 
 /// Warns if no write was acknowledged before the last fault, so that there was no data to lose.

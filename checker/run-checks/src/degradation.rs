@@ -190,9 +190,7 @@ impl Degradation<'_> {
             Throughput::NoBaseline => (NO_BASELINE.into(), Outcome::NotCompared),
             Throughput::NotComparable => (NOT_COMPARABLE.into(), Outcome::NotCompared),
             Throughput::Reached { baseline, .. } => {
-                let percent = self.percent();
-                let text = format!("back at {percent} or more of the baseline, {baseline:.1}/s");
-                (text, Outcome::Reached)
+                (self.describe_final_rate(scope, baseline), Outcome::Reached)
             }
             Throughput::Below { baseline, successes, waited_ns } => {
                 let from = time.saturating_sub(waited_ns);
@@ -217,6 +215,19 @@ impl Degradation<'_> {
             }
         };
         Some(Finding { text, outcome })
+    }
+
+    /// A system that has recovered may still serve less than before, for example because fewer
+    /// clients are pinned to its new leader. So only the measured rate is claimed.
+    fn describe_final_rate(&self, scope: Scope, baseline: f64) -> String {
+        let rate = self.calms.last().map_or(0.0, |calm| calm.final_rate);
+        if rate >= scope.fraction(self.demands) * baseline {
+            return format!("back at {rate:.1}/s, against a baseline of {baseline:.1}/s");
+        }
+        format!(
+            "kept up with its clients at {rate:.1}/s, which is less than the baseline of \
+             {baseline:.1}/s"
+        )
     }
 
     fn final_heal(&self) -> u64 {

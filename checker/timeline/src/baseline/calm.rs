@@ -26,6 +26,8 @@ pub struct Calm {
     pub continues_recovery: bool,
     /// The successes per second that it was last compared with.
     pub(super) baseline_rate: f64,
+    /// The successes per second at its end.
+    pub final_rate: f64,
     /// Whether a group has just done badly, but with too few operations for a shortfall.
     pub has_suspect: bool,
     /// The times with any shortfall, in order and without overlaps.

@@ -63,6 +63,7 @@ impl Comparison {
     /// Adds a window, and compares each of its groups with the baseline.
     pub(super) fn compare(&mut self, window: Arc<Window>, baseline: &Baseline) {
         self.latest.push(window.clone());
+        self.calm.final_rate = self.latest.last(RATE_PERIOD).tally(&Group::All).rate();
         let successes = window.tally(&Group::All).served;
         let mut all_look_worse = false;
         let mut shortfall_starts = Vec::new();

@@ -20,7 +20,7 @@ const ASSERTION: &str = r#"(?x-u)
   | \.\w+:[0-9]+\]\ Check\ failed:                              # glog
 "#;
 const PANIC: &str = r#"(?x-u)
-    \bpanicked\ at\b                                            # Rust
+    \bpanicked\ (?:at\b|\(crashed\))                            # Rust, and its common hooks
   | (?:^|(?u:[^A-Za-z0-9_-])) (?:
         panic (?::\ |\ serving\ |\ recovered)                   # Go
       | level "? [=:] \ ? "? (?i:panic) \b                      # its loggers
@@ -33,10 +33,14 @@ const PANIC: &str = r#"(?x-u)
 const EXHAUSTION: &str = r"java\.lang\.(?:OutOfMemory|StackOverflow)Error(?-u:\b)";
 /// What `reports_memory_error` lacks: the words of libc for SIGSEGV, and a report of UBSan.
 const MEMORY_ERROR: &str = r"Segmentation fault(?-u:\b)|\.[a-z]+:[0-9]+:[0-9]+: runtime error: ";
-/// A frame of a stack trace or its source code, whose message is in another line, or a setting.
-const NO_MESSAGE: &str = r"^[ \t]+(?:at|raise|throw|except|assert)(?-u:\b)|panic: (?:true|false)$";
+/// A frame of a stack trace or its source code, whose message is in another line, a setting or a
+/// counter.
+const NO_MESSAGE: &str =
+    r"^[ \t]+(?:at|raise|throw|except|assert)(?-u:\b)|panic: (?:true|false|0)(?:$|,)";
 /// How JSON, syslog and the strings of C write a character.
 const ESCAPE: &str = r#"\\(?:[nt"]|u00[0-7][0-9A-Fa-f]|x1[bB])|[\\#]033"#;
+
+pub(super) const A_PANIC: &str = "a panic";
 
 /// A message that no correct program prints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +61,7 @@ impl<'a> Failure<'a> {
         let (what, found) = if let Some(found) = pattern!(MEMORY_ERROR).find(line) {
             return Some(Self::memory_error(&line[found.start()..]));
         } else if let Some(found) = pattern!(PANIC).find(line) {
-            ("a panic", found)
+            (A_PANIC, found)
         } else if let Some(found) = pattern!(ASSERTION).find(line) {
             ("a failed assertion", found)
         } else {
@@ -114,6 +118,7 @@ mod tests {
             ("=== ASSERTION FAILED ===", "a failed assertion"),
             ("F0101 12:00:01.1 7 log.cc:7] Check failed: ok", "a failed assertion"),
             ("thread 'worker' panicked at src/log.rs:7:9:", "a panic"),
+            ("The application panicked (crashed).", "a panic"),
             ("panic: no vote", "a panic"),
             ("ERROR:root:panic: no vote", "a panic"),
             ("[Recovery] panic recovered:", "a panic"),
@@ -157,6 +162,7 @@ mod tests {
             "handling SIGSEGV",
             "restart_on_panic: yes",
             "  panic: false",
+            "requests ok: 0, timeout: 0, panic: 0",
             "args: --log-level=panic",
             "12:00:01: runtime error: the peer is gone",
             "[WARN] Check failed: connection refused",

@@ -4,6 +4,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::panic_stack::is_frame;
+
 /// How many words of a line distinguish it.
 const WORDS_MAX: usize = 8;
 /// After so many lines, a traceback counts as truncated.
@@ -36,6 +38,16 @@ static GO_FRAME: LazyLock<Regex> =
 static GO_PREAMBLE: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r"^($|\t|\[signal |goroutine \d|panic\(|runtime\.|log\.|go\.uber\.org/zap)")
 });
+/// A function in a stack of Go or Rust, with or without its arguments.
+static CALLER: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"^(?:\s*\d+: +(?:0x\S+ - )?)?(?:\S*/)?([\w<%-]+(?:\.|::)\S+?)(?:\([^()]*\)|::h\w{16})?$",
+    )
+});
+/// The lines between a frame of a panic and the function that caused it.
+static RUNTIME_FRAME: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r"^(\t|\s+at |panic\(|runtime\.|\s*\d+: .*(core::|std::|alloc::|rust_begin_unwind))")
+});
 static PYTHON_FRAME: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"File ".*", line \d+, in (\S+)"#));
 /// A class has a module or mixed case, unlike the `INFO:` or `info:` of another thread.
@@ -62,6 +74,8 @@ enum Awaited {
     Method,
     /// The function in which a goroutine panicked.
     Function,
+    /// The first function of a stack that is not the runtime's.
+    Caller,
     /// The line below a heading.
     Reason,
 }
@@ -97,9 +111,17 @@ impl CrashMessage {
         Some(Self { signature, text: text.into(), awaits })
     }
 
-    /// Returns a message that no runtime is known to continue.
-    pub fn single_line(text: &str) -> Self {
-        Self { signature: first_words(text), text: text.into(), awaits: None }
+    /// Returns the message that begins with that of a [`Failure`](super::Failure).
+    pub fn of_failure(text: &str) -> Self {
+        if is_frame(text) {
+            let awaits = Some(Awaited::Caller);
+            return Self { signature: "panic".into(), text: text.into(), awaits };
+        }
+        let single_line = Self { signature: first_words(text), text: text.into(), awaits: None };
+        if text.ends_with("panicked (crashed).") {
+            return Self { awaits: Some(Awaited::Reason), ..single_line };
+        }
+        Self::begin(text).unwrap_or(single_line)
     }
 
     /// Reads the next line, and returns whether it belongs to the message.
@@ -122,6 +144,12 @@ impl CrashMessage {
                 self.awaits = Some(Awaited::Function);
             }
             Some(Awaited::Function) if let Some(function) = group(&GO_FRAME, line) => {
+                self.signature += &format!(" in {}", function.replace(['(', '*', ')'], ""));
+            }
+            Some(Awaited::Caller) if RUNTIME_FRAME.is_match(line) => {
+                self.awaits = Some(Awaited::Caller);
+            }
+            Some(Awaited::Caller) if let Some(function) = group(&CALLER, line) => {
                 self.signature += &format!(" in {}", function.replace(['(', '*', ')'], ""));
             }
             Some(Awaited::Reason) => {

@@ -1,10 +1,10 @@
 //! Reads how a process ended: why, with which signature, and what to quote.
 //!
 //! `cause` gives the end one type, which all rules about exits ask. `failure` recognises the lines
-//! that show a bug, also while a process lives. `formats` has the reports of each runtime, and
-//! `signature` removes what differs between runs. `detail`, `handler` and `last_message` tell apart
-//! what those do not. Signatures are parts of fingerprints, so none may change: known lines name
-//! them.
+//! that show a bug, also while a process lives, and `panic_stack` the stacks. `formats` has the
+//! reports of each runtime, and `signature` removes what differs between runs. `detail`, `handler`
+//! and `last_message` tell apart what those do not. Signatures are parts of fingerprints, so none
+//! may change: known lines name them.
 
 mod cause;
 mod detail;
@@ -14,6 +14,7 @@ mod formats;
 mod handler;
 mod last_message;
 mod message;
+mod panic_stack;
 mod signature;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ use self::final_log::FinalLog;
 pub use self::final_log::{Outputs, Printed};
 use self::formats::{FORMATS, Report, Severity};
 pub use self::message::CrashMessage;
+pub use self::panic_stack::PanicStacks;
 
 /// A finding shows so many lines, and the first and last five of a longer quote.
 const SHORT_QUOTE_LINES: usize = 11;

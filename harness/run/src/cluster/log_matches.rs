@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker::nemesis::{EndCause, NodeLine, Note};
 use faultline_base::sanitize::{secrets, shortened};
-use faultline_os::crash::{CrashMessage, Failure, plain_text};
+use faultline_os::crash::{CrashMessage, Failure, PanicStacks, plain_text};
 use faultline_systems::LogRule;
 
 /// The most characters of a line that are kept as evidence.
@@ -31,6 +31,7 @@ pub(super) struct LogMatches {
     open: Vec<OpenMatch>,
     /// The last Python traceback, whose frames come before its exception.
     traceback: Option<CrashMessage>,
+    stacks: PanicStacks,
 }
 
 #[derive(Clone, Debug)]
@@ -57,7 +58,9 @@ impl LogMatches {
         for text in plain_text(line).split('\n') {
             let of_text = if text == line { None } else { rule(text) };
             let is_allowed = [of_whole_line, of_text].contains(&Some(LogRule::Allow));
-            let failure = Failure::of(text).filter(|_| !is_allowed);
+            let found = Failure::of(text);
+            let by_stack = self.stacks.read(text, found, is_allowed);
+            let failure = if is_allowed { None } else { found.or(by_stack) };
             worst = worst.max(failure.map(|failure| failure.cause));
             self.continue_messages(text);
             match (of_whole_line.or(of_text), failure) {
@@ -96,8 +99,7 @@ impl LogMatches {
         if self.open.iter().any(|open| open.line.read().pattern().is_some()) {
             return;
         }
-        let message = traceback.or_else(|| CrashMessage::begin(failure.message));
-        let message = message.unwrap_or_else(|| CrashMessage::single_line(failure.message));
+        let message = traceback.unwrap_or_else(|| CrashMessage::of_failure(failure.message));
         let evidence = NodeLine::default().what(failure.what).end_cause(failure.cause);
         self.add(evidence.allow(&pattern_for(failure.message)), text, Some(message), record);
     }
@@ -216,5 +218,77 @@ mod tests {
             assert!(recorded(&log.replace("17", "4"), rule).is_empty());
             assert_eq!(recorded(&log.replace("entry", "vote"), rule).len(), 2);
         }
+    }
+
+    const GO_STACK: &str = "goroutine 5 [running]:\nruntime/debug.Stack()\n\
+        \t/go/src/runtime/debug/stack.go:24 +0x65\nmain.recoverer.func1()\n\t/db/main.go:9 +0x3c\n\
+        panic({0x6d1f20, 0x7a3c10})\n\t/go/src/runtime/panic.go:884 +0x212\n\
+        example.com/db/kv.(*Store).Put(0xc0, {0x1, 0x2})\n\t/db/kv/store.go:7 +0x1d\n";
+    const RUST_STACK: &str = "stack backtrace:\n   0: __rustc::rust_begin_unwind\n\
+        \x20            at /rustc/library/std/src/panicking.rs:697:5\n\
+        \x20  1: core::panicking::panic_fmt\n   2: db::Store::put\n   3: db::main\n";
+
+    /// Returns the signatures of a log, in which lines with `on purpose` are allowed.
+    fn signatures(log: &str) -> Vec<String> {
+        let rule = |text: &str| text.contains("on purpose").then_some(LogRule::Allow);
+        let lines = recorded(&format!("{log}\nready\n"), rule);
+        let messages = lines.iter().filter(|line| line.read().matched_ns().is_some());
+        messages.map(|line| line.read().what().unwrap().to_string()).collect()
+    }
+
+    #[test]
+    fn stack_shows_a_panic_whatever_the_logger_calls_it() {
+        let zap = "runtime.gopanic\n\t/go/src/runtime/panic.go:884\nmain.put\n\t/db/main.go:7\n";
+        for (stack, expected) in [
+            (GO_STACK, "panic in kv.Store.Put"),
+            (zap, "panic in main.put"),
+            (RUST_STACK, "panic in db::Store::put"),
+        ] {
+            let plain = format!("request failed: no vote\n{stack}");
+            let record = serde_json::json!({ "msg": plain }).to_string();
+            for log in [plain, record] {
+                assert_eq!(signatures(&log), [expected], "{log}");
+                assert_eq!(signatures(&format!("{log}\n{log}")), [expected; 2], "{log}");
+                assert_eq!(signatures(&log.replace("no vote", "on purpose")), [""; 0], "{log}");
+            }
+        }
+    }
+
+    #[test]
+    fn panic_with_a_message_and_a_stack_is_found_once_and_can_be_allowed() {
+        for (log, expected) in [
+            (format!("http: panic serving 10.0.0.1:7: WHY\n{GO_STACK}"), "panic serving WHY"),
+            (
+                format!("[PANIC RECOVER] assignment to entry in nil map WHY {GO_STACK}"),
+                "assignment to entry in nil map WHY goroutine",
+            ),
+            (
+                format!(
+                    "WHY: The application panicked (crashed).\nMessage:  no vote\n{RUST_STACK}"
+                ),
+                "panicked crashed Message no vote",
+            ),
+            (
+                format!(
+                    "WHY panicked at a.rs:1:1:\ncalled `Option::unwrap()` on a `None`\n{RUST_STACK}"
+                ),
+                "panicked at a rs called Option unwrap on a None",
+            ),
+        ] {
+            assert_eq!(signatures(&log), [expected]);
+            assert_eq!(signatures(&log.replace("WHY", "on purpose")), [""; 0], "{log}");
+        }
+    }
+
+    #[test]
+    fn stack_without_a_panic_is_no_failure() {
+        for log in [
+            "slow request\ngoroutine 5 [running]:\nruntime.Goexit()\n\t/go/src/runtime/panic.go:5",
+            "error: no leader\n   0: db::main\n   1: std::panicking::try::do_call",
+        ] {
+            assert_eq!(signatures(log), [""; 0]);
+        }
+        let unrelated = format!("dropped on purpose\nrequest failed: no vote\n{GO_STACK}");
+        assert_eq!(signatures(&unrelated).len(), 1);
     }
 }

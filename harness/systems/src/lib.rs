@@ -24,7 +24,7 @@ pub use self::membership::{ClosedNodes, Membership};
 pub use self::outcome::{Ending, Outcome};
 pub use self::setup::Setup;
 pub use self::status::{
-    KnownLeader, LogEnds, MemberChange, Members, ReadCounts, StateDigest, Status,
+    KnownLeader, LeaderClaim, LogEnds, MemberChange, Members, ReadCounts, StateDigest, Status,
 };
 pub use self::system::{
     HookFailure, LogRule, Monitor, Operator, Refusal, Roster, SetupError, System,

@@ -114,3 +114,15 @@ pub struct StateDigest {
     /// Whether it is the text of a 404, which may mean an empty store or a wrong URL.
     pub is_not_found: bool,
 }
+
+/// A node has reported that it leads, in its log or when it was asked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LeaderClaim {
+    pub node: String,
+    /// Its term. None if the system does not expose it.
+    pub term: Option<u64>,
+    /// As in [`Status::source`].
+    pub source: Option<&'static str>,
+    /// For a line of a log: a time before the process started, on the clock of the run.
+    pub started: Option<Duration>,
+}

@@ -10,10 +10,11 @@ use async_trait::async_trait;
 use faultline_base::recorder::Recorder;
 use faultline_net::MessageLinks;
 use faultline_os::spawner::Placement;
+use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::client::Client;
 use super::launch::{Launch, NodeStart, Program, RestartPolicy};
-use super::status::{Members, StateDigest, Status};
+use super::status::{LeaderClaim, Members, StateDigest, Status};
 use super::system_file::FaultCommands;
 use super::system_file::suite::InstalledSuite;
 use super::system_file::{Runbook, Sampler, SystemFromFile};
@@ -184,6 +185,12 @@ pub trait System: Debug + Send + Sync {
     /// Whether several nodes lead at once, each for a part of the data.
     fn is_sharded(&self) -> bool {
         false
+    }
+
+    /// Returns all lines in which nodes say that they lead, since their start. Polls would miss a
+    /// node that leads for a moment. Only the first call gets them.
+    fn logged_claims(&self) -> Option<UnboundedReceiver<LeaderClaim>> {
+        None
     }
 
     /// Returns the node that last logged that it leads, if only logs identify the leader.

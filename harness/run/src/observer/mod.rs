@@ -2,6 +2,7 @@
 //!
 //! The fault injector uses it to find the leader, the run to know when the cluster has settled.
 
+mod claims;
 mod poll;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use faultline_systems::{KnownLeader, Status, System};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
+use self::claims::Claims;
 use self::poll::{Elections, Poll};
 
 /// How long a search for the leader waits for all nodes: two polls and the pause between them.
@@ -155,11 +157,17 @@ impl Observer {
             Arc::new(Bulletin { is_sharded: system.is_sharded(), ..Bulletin::default() });
         let elections = Arc::new(Elections::default());
         let mut polls = JoinSet::new();
+        let claims = is_recorded.then(|| Arc::new(Claims::new(recorder.clone())));
+        if let Some(claims) = &claims
+            && let Some(logged) = system.logged_claims()
+        {
+            polls.spawn(claims.clone().follow(logged));
+        }
         for name in names {
             let poll = Poll {
                 node: name.clone(),
                 records_roles: is_recorded && system.has_leaders(),
-                records_leaders: is_recorded,
+                claims: claims.clone(),
                 monitor: system.monitor(name),
                 recorder: recorder.clone(),
                 bulletin: bulletin.clone(),

@@ -1,6 +1,5 @@
 //! Asks one node for its status, again and again, and records what has changed.
 
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -9,9 +8,10 @@ use checker::nemesis::{NodeLine, Note};
 use checker::timeline::roles::Role;
 use checker::timeline::shard_leaders::ShardLeaders;
 use faultline_base::recorder::{Line, Recorder};
-use faultline_systems::{Monitor, Status};
+use faultline_systems::{LeaderClaim, Monitor, Status};
 use serde_json::json;
 
+use super::claims::{Claims, Leadership};
 use super::{Board, Bulletin, Leader, Seen, leader};
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
@@ -22,7 +22,8 @@ const POLL_LIMIT: Duration = Duration::from_millis(300);
 pub(super) struct Poll {
     pub(super) node: String,
     pub(super) records_roles: bool,
-    pub(super) records_leaders: bool,
+    /// None if the leaders are kept out of the history.
+    pub(super) claims: Option<Arc<Claims>>,
     pub(super) monitor: Box<dyn Monitor>,
     pub(super) recorder: Arc<Recorder>,
     pub(super) bulletin: Arc<Bulletin>,
@@ -31,7 +32,7 @@ pub(super) struct Poll {
 
 impl Poll {
     pub(super) async fn run(mut self) {
-        let mut last_term = None;
+        let mut last_claim = None;
         let mut last_role = None;
         loop {
             let asked = self.recorder.now();
@@ -40,7 +41,7 @@ impl Poll {
             self.note_role(status.as_ref(), &mut last_role);
             self.bulletin.update(|board| {
                 self.post(board, asked, status);
-                self.note_leaders(board, &mut last_term);
+                self.note_leaders(board, &mut last_claim);
             });
             let _ = tokio::time::timeout(POLL_PAUSE, poll_requested).await;
         }
@@ -102,24 +103,22 @@ impl Poll {
             && self.elections.newest().is_some_and(|newest| has_stepped_down(newest.node))
     }
 
-    /// Records a leader that was not seen before in the history, or whose term has decreased.
-    fn note_leaders(&self, board: &Board, last_term: &mut Option<u64>) {
-        // What a log says is recorded when it is printed.
-        let source = board[&self.node].status.as_ref().and_then(|status| status.source);
-        let records_polls =
-            self.records_leaders && !self.bulletin.is_sharded && source != Some("log");
-        if records_polls && let Some(own) = board[&self.node].leader(&self.node) {
-            let is_new = self.elections.insert_seen(&own);
-            let has_regressed = own.term.is_some() && own.term < *last_term;
-            if is_new || has_regressed {
-                *last_term = own.term;
-                let mut value = own.term.map_or_else(|| json!({}), |term| json!({ "term": term }));
-                if let Some(source) = source {
-                    value["source"] = source.into();
-                }
-                let line = Line::nemesis("leader", value);
-                self.recorder.record(Line { node: Some(own.node), ..line });
-            }
+    /// Passes on the claim of the node, and counts an election.
+    fn note_leaders(&self, board: &Board, last_claim: &mut Option<Leader>) {
+        let seen = &board[&self.node];
+        let source = seen.status.as_ref().and_then(|status| status.source);
+        // The lines of a log arrive in the order in which they were printed, which polls are not.
+        let is_polled = !self.bulletin.is_sharded && source != Some("log");
+        if let Some(claims) = &self.claims
+            && let Some(own) = seen.leader(&self.node)
+            && is_polled
+        {
+            let is_same = last_claim.as_ref() == Some(&own);
+            let leadership = if is_same { Leadership::Continues } else { Leadership::Begins };
+            let claim =
+                LeaderClaim { node: own.node.clone(), term: own.term, source, started: None };
+            claims.note(claim, leadership);
+            *last_claim = Some(own);
         }
 
         if let Some(leader) = leader(board) {
@@ -131,22 +130,12 @@ impl Poll {
 /// The elections that were seen.
 #[derive(Debug, Default)]
 pub(super) struct Elections {
-    /// Every leader, by term and node.
-    seen: Mutex<BTreeSet<(Option<u64>, Duration, String)>>,
     newest: Mutex<Option<Leader>>,
     /// How often `newest` has changed.
     pub(super) count: AtomicU64,
 }
 
 impl Elections {
-    /// Remembers a leader. Returns whether it is seen for the first time.
-    fn insert_seen(&self, leader: &Leader) -> bool {
-        // In a system without terms, a node may lead again.
-        let since = if leader.term.is_some() { Duration::ZERO } else { leader.since };
-        let mut seen = self.seen.lock().expect("no thread panics while it holds the leaders");
-        seen.insert((leader.term, since, leader.node.clone()))
-    }
-
     pub(super) fn newest(&self) -> Option<Leader> {
         self.newest.lock().expect("no thread panics while it holds the leaders").clone()
     }
@@ -191,7 +180,7 @@ mod tests {
         let poll = Poll {
             node: "n1".into(),
             records_roles: false,
-            records_leaders: true,
+            claims: Some(Arc::new(Claims::new(recorder.clone()))),
             monitor: Box::new(Terms(vec![1, 2, 2, 1, 1].into_iter(), done.clone())),
             recorder: recorder.clone(),
             bulletin: Arc::default(),

@@ -28,6 +28,7 @@ use faultline_base::recorder::Recorder;
 use faultline_net::{Links, MessageLinks};
 use faultline_os::spawner::Placement;
 use faultline_spec::workload::{ObjectKind, SystemSection};
+use tokio::sync::mpsc::UnboundedReceiver;
 
 pub use self::clients::ClientContext;
 use self::clients::own_keys::OwnKeys;
@@ -61,6 +62,7 @@ use self::suite::InstalledSuite;
 use super::{
     Client, HookFailure, Launch, MemberChange, Members, Monitor, NodeStart, Operator, Setup, System,
 };
+use crate::LeaderClaim;
 use crate::LogRule;
 use crate::SetupError;
 use crate::http::NoResponse;
@@ -406,6 +408,10 @@ impl System for SystemFromFile {
 
     fn is_sharded(&self) -> bool {
         self.file.sharded
+    }
+
+    fn logged_claims(&self) -> Option<UnboundedReceiver<LeaderClaim>> {
+        self.output.take_claims()
     }
 
     fn last_logged_leader(&self) -> Option<String> {

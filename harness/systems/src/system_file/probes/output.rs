@@ -4,15 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use checker::nemesis::NodeLine;
-use faultline_base::recorder::{Line, Recorder};
+use faultline_base::recorder::Recorder;
+use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 use tokio::sync::watch;
 
+use crate::LeaderClaim;
 use crate::system_file::file::request::Request;
 use crate::system_file::file::{Leadership, SystemFile};
-
-/// How many lines of a node about its leadership are considered. A correct one prints few.
-const LEADERS_MAX: u64 = 1_000;
 
 /// Reads the output of all nodes.
 #[derive(Clone, Debug)]
@@ -24,6 +22,8 @@ pub(crate) struct Output {
     newest: Arc<Mutex<Option<Led>>>,
     /// The node that reported a leadership last, whatever its term.
     last_leader: watch::Sender<Option<String>>,
+    claims: UnboundedSender<LeaderClaim>,
+    unread_claims: Arc<Mutex<Option<UnboundedReceiver<LeaderClaim>>>>,
 }
 
 /// What a node has printed since its last start.
@@ -35,8 +35,6 @@ struct NodeOutput {
     is_ready: bool,
     /// The latest line that says that it leads.
     led: Option<Led>,
-    /// How many lines have said that it leads.
-    leads: u64,
 }
 
 /// A line by which a node reported that it leads.
@@ -49,7 +47,14 @@ pub(crate) struct Led {
 impl Output {
     pub(crate) fn new(file: &Arc<SystemFile>, recorder: Arc<Recorder>) -> Self {
         let (nodes, newest, last_leader) = Default::default();
-        Self { file: file.clone(), recorder, nodes, newest, last_leader }
+        let (claims, receiver) = mpsc::unbounded_channel();
+        let unread_claims = Arc::new(Mutex::new(Some(receiver)));
+        Self { file: file.clone(), recorder, nodes, newest, last_leader, claims, unread_claims }
+    }
+
+    /// Returns the lines about leadership, to the first caller.
+    pub(crate) fn take_claims(&self) -> Option<UnboundedReceiver<LeaderClaim>> {
+        self.unread_claims.lock().expect("no thread panics while it holds the claims").take()
     }
 
     /// Takes note of a line.
@@ -76,25 +81,20 @@ impl Output {
         }
     }
 
-    /// Notes that a node says that it leads. Records that in the history once for each term.
+    /// Notes that a node says that it leads.
     fn handle_leader_line(&self, node: &str, incarnation: u64, led: Led) {
+        // The lock keeps the claims of two nodes in the same order for all who read them.
         let mut newest = self.newest();
         *newest = newest.max(Some(led));
-        drop(newest);
         self.last_leader.send_replace(Some(node.into()));
-
-        let mut is_news = false;
         let mut started = None;
         self.update(node, incarnation, |output| {
-            let is_new_term = output.led.is_none_or(|before| before.term != led.term);
             output.led = Some(led);
-            output.leads += 1;
             started = output.started;
-            is_news = is_new_term && output.leads <= LEADERS_MAX;
         });
-        if is_news {
-            self.record_leader(node, led, started);
-        }
+        let claim = LeaderClaim { node: node.into(), term: led.term, source: Some("log"), started };
+        // Nobody listens once the run has ended.
+        let _ = self.claims.send(claim);
     }
 
     /// Notes that a process is about to start. All earlier ones of its node have ended.
@@ -174,19 +174,6 @@ impl Output {
             }
             change(output);
         });
-    }
-
-    /// Records every leader, because polls miss those that lead for a moment.
-    fn record_leader(&self, node: &str, led: Led, started: Option<Duration>) {
-        let mut value = NodeLine::default().detail("source", "log");
-        if let Some(term) = led.term {
-            value = value.detail("term", term);
-        }
-        if let Some(started) = started {
-            value = value.started_ns(started);
-        }
-        let line = Line::nemesis("leader", value.into());
-        self.recorder.record(Line { node: Some(node.to_string()), ..line });
     }
 }
 

@@ -53,6 +53,39 @@ fn old_reads_of_a_follower_are_violations_unless_they_are_permitted() {
 }
 
 #[test]
+fn recovery_claims_only_the_rate_that_was_measured() {
+    let place = Place::new();
+    // Two clients are pinned to the first leader, and one to its successor.
+    place.file(
+        "w.yaml",
+        "system: { kind: raft, nodes: 3 }\nclients: { count: 4, rate: 100/s, routing: pinned }\n\
+         workload: { kind: register, keys: 3, mix: { read: 1, write: 1 } }\nduration: 20s\n\
+         faults: [{ at: 4s, for: 2s, kill: leader }]\n\
+         expect: { recovers_within: 4s, recovers_to: 80% }\n",
+    );
+    let simulate = ["simulate", "w.yaml", "--seed=2", "--full"];
+    let pinned = unwrapped(&check(&place, &simulate, 0, &[]));
+    assert!(pinned.contains("kept up with its clients at 25.0/s, which is less than"), "{pinned}");
+    let routed = [&simulate[..], &["--set=clients.routing=leader"]].concat();
+    let routed = unwrapped(&check(&place, &routed, 0, &[]));
+    assert!(routed.contains("back at 100.0/s, against a baseline of"), "{routed}");
+}
+
+#[test]
+fn timed_faults_wait_for_the_first_write() {
+    let place = Place::new();
+    place.file(
+        "w.yaml",
+        "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 20/s, routing: leader }\n\
+         workload: { kind: register, keys: 1, mix: { read: 20, write: 1 } }\nduration: 500ms\n\
+         faults: [{ at: 1ms, for: 400ms, kill: follower }]\n",
+    );
+    check(&place, &["simulate", "w.yaml", "--seed=1"], 0, &["1 fault with effect"]);
+    let at_once = "--set=faults=[{ at: 0s, for: 400ms, kill: follower }]";
+    check(&place, &["simulate", "w.yaml", "--seed=1", at_once], 3, &["no write was acknowledged"]);
+}
+
+#[test]
 fn planted_bug_is_detected_and_its_first_run_is_kept() {
     for (bug, violated) in [
         ("ack-before-commit", "linearizable"),

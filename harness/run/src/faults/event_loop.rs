@@ -14,6 +14,7 @@ use super::events::Events;
 use super::injector::FaultInjector;
 use super::lines;
 use super::outage::OutageMonitor;
+use super::postponement::Postponement;
 use super::scheduler::Scheduler;
 use crate::clients::Steering;
 
@@ -27,11 +28,14 @@ impl FaultInjector {
         &mut self,
         schedule: Schedule,
         end: Instant,
+        postponement: Postponement,
         recovery: RecoveryWait,
         steering: &Arc<Steering>,
         stop: &CancellationToken,
     ) {
-        let events = Events::new(&self.system, self.running.subscribe(), self.lost.subscribe());
+        let mut events = Events::new(&self.system, self.running.subscribe(), self.lost.subscribe());
+        let postponement = Arc::new(postponement);
+        events.postponement = postponement.clone();
         let (sender, mut commands) = mpsc::channel(1);
         let began = Instant::now();
         let slow_before = self.system.recorder.slow.total();
@@ -47,7 +51,7 @@ impl FaultInjector {
         self.disk_use = DiskUse::start(&self.system.recorder);
         self.outages = OutageMonitor::start(&self.system);
         self.note_conditions();
-        self.serve(&mut commands, end, stop).await;
+        self.serve(&mut commands, end, &postponement, stop).await;
 
         // Record the faults that never began, so that the checks know what was not tested.
         let was_stalled = self.system.recorder.slow.total() - slow_before > began.elapsed() / 2;
@@ -72,18 +76,20 @@ impl FaultInjector {
     pub(crate) async fn serve_requests(&mut self, time: Duration, stop: &CancellationToken) {
         // No scheduled command ever comes. The sender stays alive, or `serve` would end at once.
         let (_keeps_open, mut nothing) = mpsc::channel(1);
-        self.serve(&mut nothing, Instant::now() + time, stop).await;
+        self.serve(&mut nothing, Instant::now() + time, &Postponement::default(), stop).await;
     }
 
     /// Handles one event at a time, so that no fault is half applied when another begins.
     async fn serve(
         &mut self,
         scheduled: &mut mpsc::Receiver<Command>,
-        end: Instant,
+        planned_end: Instant,
+        postponement: &Postponement,
         stop: &CancellationToken,
     ) {
         let mut look = tokio::time::interval(CONDITIONS_PAUSE);
         loop {
+            let end = planned_end + postponement.so_far();
             let next_repeat = self.next_repeat().unwrap_or(end);
             let observer = self.system.observer.clone();
             let follows = self.follows_roles();
@@ -116,7 +122,11 @@ impl FaultInjector {
                     self.system.cluster.record_file_operations(&self.system.recorder);
                     self.call_operator(stop).await;
                 }
-                () = tokio::time::sleep_until(end) => break,
+                () = tokio::time::sleep_until(end) => {
+                    if planned_end + postponement.so_far() <= end {
+                        break;
+                    }
+                }
                 () = stop.cancelled() => break,
             }
         }

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::event_stream::EventStream;
+use super::postponement::Postponement;
 use super::responses::RequestWatch;
 use super::roles::Roles;
 use super::system::TestedSystem;
@@ -51,6 +52,7 @@ pub(super) struct Events {
     pub(super) system: Arc<dyn System>,
     /// When clients began.
     start: Instant,
+    pub(super) postponement: Arc<Postponement>,
     /// How many operations had completed by then.
     operations_at_start: u64,
     /// How many leaders there had been before the first fault: no fault of ours made them, and in
@@ -100,6 +102,7 @@ impl Events {
             requests: system.requests.clone(),
             system: system.system.clone(),
             start: Instant::now(),
+            postponement: Arc::default(),
             leaders_before_faults: Arc::default(),
         }
     }

@@ -127,7 +127,13 @@ impl OccurrenceTask {
         occurrence: Occurrence,
         previous_end: Option<oneshot::Receiver<()>>,
     ) {
-        tokio::time::sleep_until(self.events.start() + occurrence.at).await;
+        let due = self.events.start() + occurrence.at;
+        // A rule without a time of its own waits for an event, or is meant to meet an empty store.
+        if occurrence.at.is_zero() {
+            tokio::time::sleep_until(due).await;
+        } else {
+            self.events.postponement.sleep_until(due).await;
+        }
         if let Some(end) = previous_end {
             let _ = end.await;
         }

@@ -36,6 +36,8 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + PREPARE_LIMIT
         + system_file_allowance(workload)
         + workload.duration
+        // Timed faults wait for the first write.
+        + recovery
         // A rare kind of operation may first be requested near the end of the wait.
         + 4 * recovery
         // The rate may stay below the baseline.

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
+use checker::history::Access;
 use checker::nemesis::{FaultLine, Note};
+use checker::report::WarningKind;
 use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
@@ -26,6 +28,7 @@ use super::limits::{
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
+use crate::faults::Postponement;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
@@ -129,6 +132,7 @@ impl TestBed {
     ) -> Driving {
         self.recorder.record_demands(&demands(workload));
         self.injector.accept_requests();
+        let postponement = self.postponement(workload);
 
         // An interruption ends only the faults. The clients work until `heal` stops them.
         let stop = CancellationToken::new();
@@ -158,9 +162,23 @@ impl TestBed {
         let _digest_samples = self.sample_digests(workload);
 
         // The run spends its duration here.
-        self.injector.run(schedule, end, recovery, &self.clients.steering, &faults_end).await;
+        let steering = &self.clients.steering;
+        self.injector.run(schedule, end, postponement, recovery, steering, &faults_end).await;
         self.await_requesters(workload, interrupt).await;
         Driving { clients, stop, catch_up, _digest_samples }
+    }
+
+    /// Lets timed faults wait for the first write, if the verdict needs one before them.
+    fn postponement(&self, workload: &Workload) -> Postponement {
+        let mix = workload.workload.functions();
+        let writes = mix.iter().any(|(name, weight)| *weight > 0 && Access::of(name).may_write());
+        let generates_writes = writes && self.suite.is_none() && workload.clients.rate > 0.0;
+        let tests_empty_store = workload.system.first_election_timeout.is_some()
+            || demands(workload).allowed_warnings.contains(&WarningKind::NoWriteBeforeFaults);
+        if !generates_writes || tests_empty_store {
+            return Postponement::default();
+        }
+        Postponement::until_first_write(&self.recorder, recovery_wait(workload))
     }
 
     /// Opens the clients, begins the phase, and lets them send operations until `stop`.

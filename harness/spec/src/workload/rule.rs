@@ -76,7 +76,8 @@ pub(crate) struct RawRule {
     /// Runs the rule once in each period of this length, at a random time. Its faults end within
     /// that period. If they are late, the next ones wait.
     every: Option<Time>,
-    /// Runs the rule once, at this time after the start of the clients.
+    /// Runs the rule once, at this time after the start of the clients. If no write has been
+    /// acknowledged when the first fault is due, all times after `0s` move until one is.
     at: Option<Time>,
     /// Runs the rule when this event happens.
     on: Option<Trigger>,

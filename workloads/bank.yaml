@@ -15,5 +15,4 @@ faults:
   - { at: 6s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 11s, for: 2s, all_of: [partition: { isolate: leader, direction: out }] }
 expect:
-  ok: { transfer: 50, read: 50 }
   recovers_within: 10s

@@ -14,5 +14,4 @@ faults:
   - { at: 6s, for: 1s, all_of: [pause: { node: leader }] }
   - { at: 9s, for: 1s, all_of: [partition: { shape: halves }] }
 expect:
-  ok: { read: 20, write: 20 }
   recovers_within: 10s

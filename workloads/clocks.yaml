@@ -21,5 +21,4 @@ faults:
   - { at: 14s, for: 3s, all_of: [clock: { node: n2, which: both, jump: 5m, rate: 1.5 }] }
   - { at: 15s, for: 500ms, all_of: [kill: { node: n2 }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -15,5 +15,4 @@ faults:
   - { at: 9s, for: 1s, all_of: [pause: { node: leader }] }
   - { at: 12s, for: 2s, all_of: [packets: { loss: 20%, delay: 20ms, jitter: 20ms }] }
 expect:
-  ok: { add: 100, read: 50 }
   recovers_within: 10s

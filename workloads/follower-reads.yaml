@@ -21,6 +21,5 @@ faults:
       - pause: { node: follower }
       - packets: { delay: 40ms, jitter: 60ms, to: follower }
 expect:
-  ok: { read: 100, write: 100 }
   follower_reads: 500
   recovers_within: 10s

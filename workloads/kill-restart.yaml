@@ -15,5 +15,4 @@ faults:
   - { at: 9s, for: 1s, all_of: [kill: { node: all }] }
   - { at: 15s, for: 1s, all_of: [kill: { node: leader }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

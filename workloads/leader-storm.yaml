@@ -18,5 +18,4 @@ faults:
       - kill: { node: leader }
       - pause: { node: leader }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

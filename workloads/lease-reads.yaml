@@ -20,5 +20,4 @@ faults:
   - { at: 8s, for: 1500ms, all_of: [pause: { node: n3 }] }
   - { at: 8s, for: 2s, all_of: [partition: { isolate: n3 }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

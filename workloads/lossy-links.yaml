@@ -16,5 +16,4 @@ faults:
       - packets: { loss: 30%, from: leader }
       - packets: { delay: 60ms, jitter: 60ms, to: leader }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

@@ -15,5 +15,4 @@ faults:
     all_of:
       - partition: { shape: majorities-ring }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

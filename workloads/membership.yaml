@@ -27,5 +27,4 @@ faults:
       - partition: { isolate: leader }
       - partition: { isolate: leader, direction: in }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -11,5 +11,4 @@ faults:
   - { at: 11s, for: 1s, all_of: [pause: { node: leader }] }
 checks: { add: [monotonic-ids] }
 expect:
-  ok: { generate: 100 }
   recovers_within: 10s

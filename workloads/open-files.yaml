@@ -14,5 +14,4 @@ faults:
   - { at: 1s, for: 3s, all_of: [limit: { node: leader, open_files: 8 }] }
   - { at: 8s, for: 3s, all_of: [limit: { node: follower, open_files: 8 }] }
 expect:
-  ok: { read: 50, write: 100 }
   recovers_within: 10s

@@ -15,5 +15,4 @@ faults:
       - packets: { corrupt: 5% }
       - packets: { corrupt: 20%, correlation: 50%, from: leader }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

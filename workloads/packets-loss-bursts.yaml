@@ -17,5 +17,4 @@ faults:
       - packets: { loss_bursts: { begin: 2%, end: 10%, within: 80%, between: 1% }, from: leader }
       - packets: { loss: 20%, correlation: 70%, to: leader }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

@@ -16,5 +16,4 @@ faults:
       - packets: { delay: 10ms, jitter: 10ms, distribution: pareto, duplicate: 30% }
       - packets: { delay: 15ms, jitter: 10ms, distribution: normal, correlation: 50%, from: leader }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

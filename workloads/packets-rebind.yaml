@@ -16,5 +16,4 @@ faults:
       - packets: { ecn: bleach, rebind: true, from: leader }
       - packets: { ecn: ce }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

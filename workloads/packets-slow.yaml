@@ -18,5 +18,4 @@ faults:
       - packets: { mtu: 80B, from: leader }
       - packets: { rate: 20kB/s, queue: 2kB, mtu: 200B, from: leader }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

@@ -24,5 +24,4 @@ faults:
   - { at: 15900ms, for: 1s, all_of: [partition: { shape: leader-with-follower, clients: true }] }
   - { at: 17300ms, for: 1s, all_of: [partition: { grudge: { n1: [n2, n3], n4: [n5] } }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

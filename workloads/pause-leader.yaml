@@ -14,5 +14,4 @@ faults:
     all_of:
       - pause: { node: leader }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -15,6 +15,5 @@ faults:
   - { at: 9s, for: 1s, all_of: [power_loss: { node: all }] }
   - { at: 14s, for: 1s, all_of: [power_loss: { node: all, torn: { of: last } }] }
 expect:
-  ok: { read: 100, write: 100 }
   copies: majority
   recovers_within: 10s

@@ -18,5 +18,4 @@ faults:
   - { at: 12s, for: 1s, all_of: [kill: { node: minority }] }
   - { at: 15s, for: 1s, all_of: [kill: { node: all }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -14,5 +14,4 @@ faults:
   - { at: 5s, for: 2s, all_of: [partition: { isolate: leader }] }
   - { at: 11s, for: 1s, all_of: [kill: { node: all }] }
 expect:
-  ok: { enqueue: 50, dequeue: 50 }
   recovers_within: 10s

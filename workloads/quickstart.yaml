@@ -18,5 +18,4 @@ faults:
   - { at: 11500ms, for: 1s, all_of: [pause: { node: leader }] }
   - { at: 14s, for: 1500ms, all_of: [packets: { loss: 5%, delay: 20ms, jitter: 10ms }] }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

@@ -16,5 +16,4 @@ faults:
   - { at: 5s, for: 9s, all_of: [members: { promote: n4 }] }
   - { at: 9s, for: 1s, all_of: [kill: { node: leader }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

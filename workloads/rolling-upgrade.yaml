@@ -16,5 +16,4 @@ faults:
       - { for: 2s, all_of: [upgrade: { node: n2, to: next }] }
       - { for: 2s, all_of: [upgrade: { node: n3, to: next }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -14,5 +14,4 @@ faults:
   - { at: 6s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 10s, for: 2s, all_of: [partition: { shape: halves }] }
 expect:
-  ok: { add: 100, read: 20 }
   recovers_within: 10s

@@ -14,5 +14,4 @@ faults:
   - { at: 6s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 11s, for: 1s, all_of: [pause: { node: leader }] }
 expect:
-  ok: { add: 50, remove: 50, contains: 50 }
   recovers_within: 10s

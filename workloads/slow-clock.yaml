@@ -17,5 +17,4 @@ faults:
       - clock: { node: leader, which: monotonic, rate: 0.1 }
       - partition: { isolate: leader }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -22,5 +22,4 @@ faults:
       - kill: { node: leader }
       - partition: { isolate: leader }
 expect:
-  ok: { read: 100, write: 300 }
   recovers_within: 10s

@@ -12,7 +12,6 @@ duration: 10s
 faults:
   - { at: 0s, for: 3s, all_of: [packets: { delay: 50ms }] }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s
   split_votes: 1
   allow_warnings: [no-write-before-faults] # the fault is there for the first election

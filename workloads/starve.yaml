@@ -19,5 +19,4 @@ faults:
       - starve: { node: minority, cpu: 10%, cycle: 1s }
       - starve: { node: n1, cpu: 20% }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

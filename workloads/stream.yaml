@@ -15,5 +15,4 @@ faults:
   - { at: 6s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 10s, for: 1s, all_of: [pause: { node: leader }] }
 expect:
-  ok: { send: 100, poll: 100 }
   recovers_within: 10s

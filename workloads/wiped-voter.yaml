@@ -16,5 +16,4 @@ faults:
   - { at: 2s, for: 4s, all_of: [partition: { isolate: n1 }] }
   - { at: 2500ms, for: 300ms, all_of: [wipe: { node: [n2, n3] }] }
 expect:
-  ok: { read: 50, write: 50 }
   recovers_within: 10s

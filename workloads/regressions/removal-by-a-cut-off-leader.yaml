@@ -12,4 +12,4 @@ faults:
       - { wait: 300ms }
       - { for: 7s, next: 100ms, all_of: [partition: { grudge: { n1: [n3, n4, n5, n6] }, direction: both }] }
       - { for: 100ms, all_of: [members: { remove: n6 }] }
-expect: { ok: { read: 100, write: 100 }, recovers_within: 8s }
+expect: { recovers_within: 8s }

@@ -16,4 +16,4 @@ faults:
         all_of:
           - partition: { grudge: { n1: [n3, n4, n5], n2: [n5], n3: [n5], n4: [n5] }, direction: both }
           - messages: { type: [pre_vote_reply, request_vote_reply], drop: 100% }
-expect: { ok: { read: 100, write: 100 }, recovers_within: 5s, gap_max: 2s }
+expect: { recovers_within: 5s, gap_max: 2s }

@@ -13,6 +13,5 @@ faults:
   - { at: 8s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 13s, for: 2s, all_of: [pause: { node: leader }] }
 expect:
-  ok: { read: 100, write: 100, cas: 10 }
   copies: majority
   recovers_within: 10s

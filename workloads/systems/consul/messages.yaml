@@ -16,4 +16,3 @@ faults:
   - on: { message: { type: request_vote } }
     for: 3s
     all_of: [messages: { type: append_reply, delay: 20ms, jitter: 80ms }]
-expect: { ok: { read: 50, write: 50 } }

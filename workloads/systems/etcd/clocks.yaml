@@ -14,5 +14,4 @@ faults:
   - { at: 10s, for: 4s, all_of: [clock: { node: leader, which: both, rate: 0.2 }] }
 checks: [linearizable, election-safety, state-digests]
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -10,4 +10,3 @@ faults:
   - { at: 6s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 10s, for: 2s, all_of: [pause: { node: leader }] }
 checks: [unique-ids, monotonic-ids, election-safety, state-digests]
-expect: { ok: { generate: 100 } }

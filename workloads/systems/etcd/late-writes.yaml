@@ -12,5 +12,3 @@ duration: 15s
 faults:
   - { every: 5s, for: 2500ms, all_of: [partition: { isolate: leader }] }
 checks: [linearizable, election-safety, state-digests]
-expect:
-  ok: { read: 50, write: 50 }

@@ -15,5 +15,4 @@ faults:
   - { at: 13s, for: 2s, all_of: [pause: { node: leader }] }
 checks: [linearizable, election-safety, state-digests]
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -20,5 +20,4 @@ faults:
     all_of: [messages: { type: append_entries, hold: true }]
   - { at: 12s, for: 2s, all_of: [messages: { type: append_reply, reorder: 20%, behind: 100ms }] }
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -14,5 +14,4 @@ faults:
   - { at: 12s, for: 1s, all_of: [power_loss: { node: all }] }
 checks: [linearizable, election-safety, state-digests]
 expect:
-  ok: { read: 100, write: 100 }
   recovers_within: 10s

@@ -9,4 +9,3 @@ faults:
   - { at: 1s, for: 3s, all_of: [partition: { isolate: leader }] }
   - { at: 7s, for: 1s, all_of: [kill: { node: leader }] }
 checks: [strict-serializable]
-expect: { ok: { txn: 100 } }

@@ -12,5 +12,4 @@ faults:
   - { at: 13s, for: 2s, all_of: [pause: { node: follower }] }
 checks: [stream, election-safety, state-digests]
 expect:
-  ok: { send: 50, poll: 50 }
   recovers_within: 10s

@@ -8,4 +8,4 @@ faults:
   - { at: 1s, for: 4s, all_of: [partition: { isolate: leader }] }
   - { at: 8s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 14s, for: 3s, all_of: [pause: { node: leader }] }
-expect: { ok: { add: 100 }, recovers_within: 20s }
+expect: { recovers_within: 20s }

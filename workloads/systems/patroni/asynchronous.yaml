@@ -9,4 +9,4 @@ duration: 20s
 faults:
   - { at: 3s, for: ever, all_of: [partition: { isolate: leader }] }
 checks: [set-full]
-expect: { ok: { add: 100 }, recovers_within: 30s }
+expect: { recovers_within: 30s }

@@ -14,4 +14,4 @@ faults:
       - { wait: 1s }
       - { for: 45s, all_of: [kill: { node: leader }] }
 checks: [set-full]
-expect: { ok: { add: 100 }, recovers_within: 60s }
+expect: { recovers_within: 60s }

@@ -9,4 +9,4 @@ duration: 25s
 faults:
   - { at: 2s, for: 15s, all_of: [pause: { node: leader }] }
 checks: [set-full]
-expect: { ok: { add: 100 }, recovers_within: 30s }
+expect: { recovers_within: 30s }

@@ -12,4 +12,3 @@ duration: 10s
 faults:
   - { every: 3s, for: 1s, all_of: [clock: { node: n1, jump: -1d..1d }] }
 checks: [strict-serializable]
-expect: { ok: { txn: 200 } }

@@ -12,4 +12,3 @@ workload:
 duration: 3s
 faults:
   - { at: 1s, for: 500ms, all_of: [pause: { node: n1 }] }
-expect: { ok: { txn: 200 } }

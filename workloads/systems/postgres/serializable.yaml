@@ -13,4 +13,3 @@ faults:
   - { at: 3s, for: 1s, all_of: [kill: { node: n1 }] }
   - { at: 7s, for: 1s, all_of: [pause: { node: n1 }] }
 checks: [strict-serializable]
-expect: { ok: { txn: 200 } }

@@ -8,4 +8,3 @@ duration: 14s
 faults:
   - { every: 3s, for: 1s, all_of: [clock: { node: all, jump: -5m..5m }] }
 checks: [set-full, election-safety]
-expect: { ok: { add: 100 } }

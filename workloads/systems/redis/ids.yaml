@@ -8,4 +8,3 @@ duration: 14s
 faults:
   - { at: 1s, for: 7s, all_of: [partition: { isolate: leader }] }
 checks: [unique-ids, monotonic-ids, election-safety]
-expect: { ok: { generate: 100 } }

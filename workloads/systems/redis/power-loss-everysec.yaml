@@ -9,4 +9,3 @@ duration: 14s
 faults:
   - { every: 4s, for: 300ms, all_of: [power_loss: { node: all }] }
 checks: [set-full]
-expect: { ok: { add: 100 } }

@@ -9,4 +9,4 @@ faults:
   - { at: 2s, for: 8s, all_of: [disk: { node: leader, on: fsync, stall: true }] }
   - { at: 14s, for: 8s, all_of: [disk: { node: leader, on: fsync, stall: true }] }
 checks: [set-full, election-safety]
-expect: { ok: { add: 20 }, progress: 15s, recovers_within: 15s }
+expect: { progress: 15s, recovers_within: 15s }

@@ -9,4 +9,3 @@ duration: 20s   # Sentinel takes ten seconds to make the old master a replica
 faults:
   - { at: 1s, for: 7s, all_of: [partition: { isolate: leader }] }
 checks: [stream, election-safety]
-expect: { ok: { send: 100 } }

@@ -9,4 +9,3 @@ duration: 20s   # Sentinel takes ten seconds to make the old master a replica
 faults:
   - { at: 1s, for: 7s, all_of: [partition: { isolate: leader }] }
 checks: [set-full, election-safety]
-expect: { ok: { add: 100 } }

@@ -8,9 +8,9 @@ use flate2::read::GzDecoder;
 use crate::place::{Place, repository};
 
 /// The released commits, in order.
-pub const RELEASES: [&str; 9] = [
+pub const RELEASES: [&str; 10] = [
     "aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448", "570dc957",
-    "29748b8e",
+    "29748b8e", "8588e382",
 ];
 
 /// Returns a place with the samples of a release, in a directory that has its name.

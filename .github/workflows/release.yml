@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with: { persist-credentials: false }
-      - name: The tests of the README
+      - name: The tests of the README, its example and the disk faults
         # They skip what needs Redis, namespaces or FUSE, unless the machine has them.
         run: |
           sudo apt-get -qq update
@@ -27,6 +27,7 @@ jobs:
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           sudo chmod 666 /dev/fuse
           cargo test --locked --test acceptance
+          cargo test --locked --test integration -- documentation:: disk_faults::
       - run: .ci/release/packages
       - run: .ci/release/fuzzers
       - run: cargo static

@@ -3,7 +3,9 @@
 
 use std::process::Command;
 
-use test_support::{Place, can_lose_power, can_skew_clocks, check, has_namespaces, text};
+use test_support::{
+    Place, can_lose_power, can_skew_clocks, check, has_namespaces, installed, text,
+};
 
 /// In its fifth line, a fault that needs more than every run does.
 const PAUSE: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 2, rate: 50/s }\n\
@@ -82,6 +84,9 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 #[test]
 fn doctor_says_that_writes_cannot_be_shortened_without_pidfd_getfd() {
+    if !installed("python3") {
+        return;
+    }
     let place = Place::new();
     let mut python = Command::new("python3");
     python.args(["-c", WITHOUT_PIDFD_GETFD, env!("CARGO_BIN_EXE_faultline"), "doctor", "--json"]);

@@ -13,7 +13,7 @@ fn example_of_the_readme_fails_unless_redis_syncs_every_write() {
     if !installed("redis-server") || !can_lose_power() {
         return;
     }
-    let blocks = blocks("README.md", "console norun=tested-by-acceptance");
+    let blocks = blocks("README.md", "console norun=tested-by-integration");
     let commands = Vec::from_iter(blocks[0].lines().filter_map(|line| line.strip_prefix("$ ")));
     let commands = commands.join("\n");
     let output = execute(&format!("{commands} || echo \"exit code $?\""));

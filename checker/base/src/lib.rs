@@ -24,5 +24,6 @@ pub mod quantiles;
 pub mod report;
 pub mod specification;
 pub mod text;
+pub mod time_limit;
 pub mod trace;
 pub mod verdict;

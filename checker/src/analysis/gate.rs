@@ -8,6 +8,8 @@
 
 mod doubts;
 
+use std::time::Duration;
+
 use checker_algorithms::linearizability;
 use checker_base::history::History;
 use checker_base::nemesis::{FaultLine, Note};
@@ -21,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use self::doubts::Evidence;
 use super::judgement::Judgement;
-use crate::checks::Class;
+use crate::checks::{Class, guard};
 
 /// The rows for what belongs to no guarantee, with their promises. No guarantee has such a name.
 const BEFORE: [&str; 2] = ["before them", "The system works until its guarantees are tested."];
@@ -54,16 +56,29 @@ struct Finding {
 }
 
 /// Adds the check `guarantees` to the verdict of a gate, and then the result of each guarantee.
-pub(super) fn add(verdict: &mut Judgement, history: &History, plan: &RunPlan, host: &Host) {
+pub(super) fn add(
+    verdict: &mut Judgement,
+    history: &History,
+    plan: &RunPlan,
+    host: &Host,
+    time_limit: Duration,
+) {
     let turns = guarantees::turns(history, plan);
     let found = findings(&verdict.checks);
     // What excuses another check, such as a mistake in the system file, excuses this one too.
+    // A check that was stopped might have found an excuse.
     let has_excuse = verdict.checks.iter().any(|check| {
         check.is_exempt() && Class::of(check) == Class::Outage
             || check.attachments.doubts_system_file
+            || check.attachments.reached_time_limit
     });
     let is_unexplained = |turn: &Turn<'_>| !has_excuse && first_in(&found, turn).is_none();
-    let Some(report) = guarantees::check(history, plan, host, is_unexplained) else { return };
+    let check = || guarantees::check(history, plan, host, is_unexplained);
+    let report = match guard::timed(guarantees::NAME, time_limit, check) {
+        Ok(Some(report)) => report,
+        Ok(None) => return,
+        Err(report_of_limit) => *report_of_limit,
+    };
     verdict.checks.push(report);
     verdict.merge_checks();
 

@@ -8,7 +8,7 @@ use checker_base::history::History;
 use checker_base::input::InputLimits;
 use checker_base::models::Model;
 use checker_base::trace::{self, Trace};
-use checker_run_checks::incidents;
+use checker_run_checks::{incidents, warnings};
 use checker_timeline::baseline::calms;
 use checker_timeline::host::Host;
 use checker_timeline::plan::{RunPlan, read_run_json};
@@ -18,7 +18,7 @@ use super::evaluate::evaluate;
 use super::outcome::Analysis;
 use super::system_file::{Clients, Doubts};
 use super::{gate, injected_statuses, lost_responses, outages, run_warnings};
-use crate::checks::Run;
+use crate::checks::{Run, guard};
 use crate::coverage;
 use crate::settings::Settings;
 
@@ -46,9 +46,13 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
     if clients == Clients::Worked {
         checked.judgement.incidents =
             incidents::of_run(&history, &run.plan.demands, &run.calms, &run.host);
-        run_warnings::add(&mut checked.judgement, &history, &run);
+        let add = || run_warnings::add(&mut checked.judgement, &history, &run);
+        if let Err(report_of_limit) = guard::timed(warnings::NAME, settings.limits.time, add) {
+            checked.judgement.checks.push(*report_of_limit);
+            checked.judgement.merge_checks();
+        }
     }
-    gate::add(&mut checked.judgement, &history, &run.plan, &run.host);
+    gate::add(&mut checked.judgement, &history, &run.plan, &run.host, settings.limits.time);
     lost_responses::explain(&mut checked.judgement, &history);
     injected_statuses::mark(&mut checked.judgement, &history, model, &settings, &run);
     outages::explain(&mut checked.judgement, directory, &history);

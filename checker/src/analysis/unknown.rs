@@ -126,6 +126,9 @@ impl<'a> Unknown<'a> {
 
     /// Whether a check is unknown by chance, so that another attempt may well decide it.
     fn is_bad_luck(&self, check: &CheckReport) -> bool {
+        if check.attachments.reached_time_limit {
+            return false;
+        }
         if check.name == warnings::NAME {
             return self.run.warnings.iter().all(Warning::is_bad_luck);
         }

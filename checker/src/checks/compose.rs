@@ -1,10 +1,11 @@
 //! Runs checks one after another, so that none can take the others down.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use checker_algorithms::transactions::{Consistency, Drawing};
 use checker_base::proof::ObjectProof;
 use checker_base::report::CheckReport;
+use checker_base::time_limit;
 use checker_base::verdict::Verdict;
 use checker_run_checks::exemptions::outages;
 
@@ -64,11 +65,27 @@ impl Task<'_> {
 
     /// Whether the check finds a violation in a mutant ([`Check::detects`]).
     pub(crate) fn detects(&self, mutant: &Input<'_>) -> bool {
-        self.check.detects(&mutant.of(self))
+        let mutant = &mutant.of(self);
+        time_limit::within(self.time_limit(mutant), || self.check.detects(mutant)) == Ok(true)
+    }
+
+    /// Calls a method of the check, and stops it at the time limit.
+    fn run(&self, input: &Input<'_>, method: Method) -> Result<Output, Error> {
+        let input = &input.of(self);
+        let name = self.check.name(input);
+        match guard::timed(name, self.time_limit(input), || self.run_to_end(input, method)) {
+            Ok(result) => result,
+            Err(report_of_limit) => Ok(Output::from(*report_of_limit)),
+        }
+    }
+
+    /// Returns the time after which the check is stopped from outside.
+    fn time_limit(&self, input: &Input<'_>) -> Duration {
+        if self.check.keeps_time_limit(input) { Duration::MAX } else { input.settings.limits.time }
     }
 
     /// Calls a method of the check, under the rules that hold for all checks.
-    fn run(&self, input: &Input<'_>, method: Method) -> Result<Output, Error> {
+    fn run_to_end(&self, input: &Input<'_>, method: Method) -> Result<Output, Error> {
         // A missing write would make a correct read look wrong.
         if self.is_of_model()
             && let Some(report) = guard::truncated(input.history, self.model)
@@ -77,7 +94,6 @@ impl Task<'_> {
         }
 
         // A panic makes only this check unknown.
-        let input = &input.of(self);
         let check = || self.despite_truncation(input, |input| method(self.check, input));
         let mut output = match guard::isolated(self.check.name(input), check) {
             Ok(result) => result?,

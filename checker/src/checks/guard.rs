@@ -1,11 +1,13 @@
 //! The rules that apply before, around and after a check, whoever calls it.
 
 use std::any::Any;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::time::Duration;
 
 use checker_base::history::History;
 use checker_base::models::Model;
 use checker_base::report::CheckReport;
+use checker_base::time_limit;
 use checker_base::verdict::Verdict;
 
 /// Returns the report for a history that lacks operations, which no model can check.
@@ -19,11 +21,28 @@ pub(crate) fn truncated(history: &History, model: Model) -> Option<CheckReport> 
 pub(crate) fn isolated<T>(name: &str, check: impl FnOnce() -> T) -> Result<T, Box<CheckReport>> {
     // A check changes nothing that another one reads.
     catch_unwind(AssertUnwindSafe(check)).map_err(|panic| {
+        if panic.is::<time_limit::Reached>() {
+            resume_unwind(panic); // That is no bug, and `timed` reports it.
+        }
         let detail = format!(
             "the check `{name}` panicked, which is a bug in it or in its model: {}",
             message(&*panic)
         );
         Box::new(CheckReport::new(name, Verdict::Unknown, detail))
+    })
+}
+
+/// Runs a check. If it is stopped at its time limit, returns the report for that.
+pub(crate) fn timed<T>(
+    name: &str,
+    limit: Duration,
+    check: impl FnOnce() -> T,
+) -> Result<T, Box<CheckReport>> {
+    time_limit::within(limit, check).map_err(|time_limit::Reached| {
+        let detail = format!("the time limit of {} s was reached", limit.as_secs_f64());
+        let mut report = CheckReport::new(name, Verdict::Unknown, detail);
+        report.attachments.reached_time_limit = true;
+        Box::new(report)
     })
 }
 

@@ -26,6 +26,7 @@ pub(crate) struct Input<'a> {
     /// The history as its model reads it ([`crate::prepare::for_model`]).
     pub(super) prepared: &'a History,
     pub(super) settings: &'a Settings,
+    /// The limits of a search, which may be lower than those of the settings.
     pub(super) limits: Limits,
     /// The run, unless the history stands alone.
     pub(super) run: Option<&'a Run>,
@@ -94,6 +95,11 @@ impl<'a> Input<'a> {
     /// Makes the history that of a run.
     pub(crate) fn in_run(self, run: &'a Run) -> Self {
         Self { run: Some(run), traces: &run.traces, ..self }
+    }
+
+    /// Lowers the time limit of searches only.
+    pub(crate) fn with_search_time(self, time_max: Duration) -> Self {
+        Self { limits: self.limits.with_time(self.limits.time.min(time_max)), ..self }
     }
 
     /// Returns the input for one check.

@@ -2,7 +2,7 @@
 //!
 //! `table.rs` has a row for each check, which says when it runs and of which [`Class`] it is.
 //! `select.rs` chooses the rows for a history or a run, and `compose.rs` runs them. A check that
-//! panics is *unknown*, and the others still report.
+//! panics or reaches the time limit is *unknown*, and the others still report.
 
 pub(crate) mod by_model;
 mod class;
@@ -60,6 +60,9 @@ pub(crate) fn has_tag(report: &CheckReport, tag: Tag) -> bool {
 
 /// Says what to do if a check is unknown.
 pub(crate) fn next_step(report: &CheckReport) -> &'static str {
+    if report.attachments.reached_time_limit {
+        return "check it again with a higher --time-limit";
+    }
     let row = Row::of(&report.name);
     if report.has_possible_violation { row.next_step_if_suspect } else { row.next_step }
 }
@@ -89,6 +92,12 @@ trait Check: Sync {
     /// should be short.
     fn detects(&self, mutant: &Input<'_>) -> bool {
         self.check(mutant).is_ok_and(|output| output.is_invalid())
+    }
+
+    /// Whether the check ends by itself at the time limit, and so is not stopped. A search does,
+    /// because it must still report the violations that it has found.
+    fn keeps_time_limit(&self, _input: &Input<'_>) -> bool {
+        false
     }
 }
 

@@ -52,6 +52,10 @@ impl Check for Linearizable {
     fn detects(&self, mutant: &Input<'_>) -> bool {
         linearizability::is_violated(mutant.prepared, mutant.model, MUTANT_STEPS)
     }
+
+    fn keeps_time_limit(&self, _: &Input<'_>) -> bool {
+        true
+    }
 }
 
 /// The consistency of custom objects.
@@ -90,6 +94,10 @@ impl Check for Custom {
     fn detects(&self, mutant: &Input<'_>) -> bool {
         Self::search(mutant, false).is_invalid()
     }
+
+    fn keeps_time_limit(&self, _: &Input<'_>) -> bool {
+        true
+    }
 }
 
 /// The isolation of transactions.
@@ -115,6 +123,10 @@ impl Check for Transactions {
     fn detects(&self, mutant: &Input<'_>) -> bool {
         let limits = Limits::default().with_time(MUTANT_TIME);
         transactions::is_violated(mutant.prepared, mutant.model, mutant.consistency, &limits)
+    }
+
+    fn keeps_time_limit(&self, _: &Input<'_>) -> bool {
+        true
     }
 }
 
@@ -143,6 +155,10 @@ impl Check for Property {
     fn detects(&self, mutant: &Input<'_>) -> bool {
         !by_model::needs_whole_history(mutant.model)
             && self.check(mutant).is_ok_and(|output| output.is_invalid())
+    }
+
+    fn keeps_time_limit(&self, input: &Input<'_>) -> bool {
+        matches!(input.model, Model::BoundedStaleness | Model::Lease)
     }
 }
 

@@ -34,6 +34,10 @@ impl Check for MutationScore {
         };
         Ok(measure(input, &budget).report(expected).into())
     }
+
+    fn keeps_time_limit(&self, _: &Input<'_>) -> bool {
+        true
+    }
 }
 
 fn measure(input: &Input<'_>, budget: &Budget) -> Scores {

@@ -160,6 +160,11 @@ impl Check for SkippedChecks {
         }
         Ok(skipped_checks::wrap(&reports).into())
     }
+
+    /// Each of the checks has the whole limit.
+    fn keeps_time_limit(&self, _: &Input<'_>) -> bool {
+        true
+    }
 }
 
 /// A check that the table lacks, such as one of another version. It does not pass.

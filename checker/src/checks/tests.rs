@@ -78,6 +78,26 @@ fn check_that_panics_is_unknown_and_the_others_report() {
 }
 
 #[test]
+fn endless_check_is_unknown_at_the_time_limit_and_the_others_report() {
+    let check: &'static dyn Check = &Always(|input| {
+        while input.history.views().count() > 0 {}
+        None
+    });
+    let mut tasks = of_history(Model::Register, Consistency::default());
+    tasks.insert(0, Task { name: "endless", check, reads: Reads::Run, ..tasks[0] });
+    let mut settings = Settings::default();
+    settings.limits.time = Duration::ZERO;
+    let reports = reports(&tasks, &written_and_read(2), &settings);
+    let expected = [
+        ("endless", Verdict::Unknown),
+        ("linearizable", Verdict::Invalid),
+        ("operations", Verdict::Valid),
+    ];
+    assert_eq!(verdicts(&reports), expected);
+    assert!(next_step(&reports[0]).ends_with("--time-limit"));
+}
+
+#[test]
 fn specification_that_panics_is_unknown() {
     let history = written_and_read(1);
     let report = check_object(&history, &Panics);

@@ -39,7 +39,6 @@ pub(super) struct Prefix {
 impl Prefix {
     pub(super) fn new(models: Vec<Model>, settings: &Settings) -> Self {
         let mut settings = settings.clone();
-        settings.limits.time = settings.limits.time.min(SEARCH_TIME_MAX);
         settings.certify = false;
         Self {
             growing: HistoryBuilder::default(),
@@ -104,7 +103,7 @@ fn find_violation(
     }
     for model in models {
         let prepared = prepare::for_model(history, *model, &settings.options)?;
-        let input = Input::new(history, &prepared, settings);
+        let input = Input::new(history, &prepared, settings).with_search_time(SEARCH_TIME_MAX);
         let output = checks::of_model(*model, settings.consistency).check_so_far(&input);
         let output = output.map_err(|error| error.to_string())?;
         if output.is_invalid() {

@@ -62,7 +62,7 @@ pub(super) struct CheckArguments {
 /// Limits of a check. Over a limit it is unknown (exit 3), never a pass.
 #[derive(Clone, Debug, Args)]
 pub(super) struct LimitArguments {
-    /// Time limit for the checker's search
+    /// Time limit for each check
     #[arg(long, default_value = "60s", value_parser = duration)]
     time_limit: Duration,
     /// Memory limit for the checker's search

@@ -16,6 +16,7 @@ use super::names::Names;
 use super::origin::Origin;
 use super::times::Times;
 use super::{Access, Cause, Event, ValueId, Values};
+use crate::time_limit;
 use crate::verdict::{FailureReason, OutcomeCounts};
 
 /// How an operation ended.
@@ -223,6 +224,7 @@ impl History {
 
     /// Returns the events of the fault injector in order.
     pub fn nemesis(&self) -> &[Event] {
+        time_limit::spend(self.nemesis.len());
         &self.nemesis
     }
 
@@ -234,12 +236,14 @@ impl History {
     /// Returns an operation with its names and times, by index.
     #[inline]
     pub fn view(&self, place: usize) -> View<'_> {
+        time_limit::spend(1);
         View { history: self, operation: &self.operations[place] }
     }
 
     /// Lists all operations with their names and times.
     #[inline]
     pub fn views(&self) -> impl DoubleEndedIterator<Item = View<'_>> + Clone {
+        time_limit::spend(self.operations.len());
         self.operations.iter().map(|operation| View { history: self, operation })
     }
 

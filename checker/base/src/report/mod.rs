@@ -81,6 +81,8 @@ pub struct Attachments {
     /// Of any check of a history: the fingerprints that are violations only because a client took
     /// an injected status for a refusal.
     pub from_injected_status: BTreeSet<String>,
+    /// Whether the check was stopped at its time limit, before it had any result.
+    pub reached_time_limit: bool,
 }
 
 /// One crash with two fingerprints, because its message also matches a pattern of `logs`.

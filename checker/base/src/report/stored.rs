@@ -30,6 +30,7 @@ const DOUBTS_SYSTEM_FILE: &str = "doubts_system_file";
 const DAMAGED_FILES: &str = "damaged_files";
 const NEVER_INJECTED: &str = "never_injected";
 const FROM_INJECTED_STATUS: &str = "from_injected_status";
+const REACHED_TIME_LIMIT: &str = "reached_time_limit";
 /// The outage of each violation, or null.
 const OUTAGES: &str = "outages";
 /// For each violation, where the history file has each of its operations.
@@ -92,6 +93,8 @@ fn figures_schema(generator: &mut SchemaGenerator) -> Schema {
             (FROM_INJECTED_STATUS): figure::<Vec<String>>(generator,
                 "The fingerprints that are violations only because a client took an injected \
                  HTTP status for a refusal."),
+            (REACHED_TIME_LIMIT): figure::<bool>(generator,
+                "The check was stopped at `--time-limit`, before it had any result."),
             (OUTAGES): figure::<Vec<Option<Outage>>>(generator,
                 "The outage of each violation, or null."),
             (SOURCES): figure::<Vec<Vec<Option<Source>>>>(generator,
@@ -131,6 +134,7 @@ impl From<CheckReport> for Json {
             damaged_files,
             never_injected,
             from_injected_status,
+            reached_time_limit,
         } = attachments;
 
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
@@ -152,6 +156,7 @@ impl From<CheckReport> for Json {
             (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
             (NEVER_INJECTED, !never_injected.is_empty(), json!(never_injected)),
             (FROM_INJECTED_STATUS, !from_injected_status.is_empty(), json!(from_injected_status)),
+            (REACHED_TIME_LIMIT, reached_time_limit, json!(true)),
             (OUTAGES, outages.iter().any(Option::is_some), json!(outages)),
             (SOURCES, sources.iter().flatten().any(Option::is_some), json!(sources)),
         ] {
@@ -200,6 +205,7 @@ impl From<Json> for CheckReport {
                 damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
                 never_injected: take(&mut figures, NEVER_INJECTED).unwrap_or_default(),
                 from_injected_status: take(&mut figures, FROM_INJECTED_STATUS).unwrap_or_default(),
+                reached_time_limit: figures.remove(REACHED_TIME_LIMIT).is_some(),
             },
             figures,
         }

@@ -105,6 +105,9 @@ impl<'a> Evidence<'a> {
 
     /// Returns None for a check that only refers to other doubts.
     fn subject_of(&self, check: &CheckReport) -> Option<Subject> {
+        if check.attachments.reached_time_limit {
+            return Some(Subject::History);
+        }
         let has_missed_state = Note::StateElsewhere.lines(self.history).next().is_some();
         Some(match (check.name.as_str(), Class::of(check)) {
             (warnings::NAME | guarantees::NAME, _) | (_, Class::Host) => return None,

@@ -35,6 +35,7 @@ use std::fmt;
 
 use checker_base::report::{CheckReport, Fingerprint, Violation, ViolationGroup};
 use checker_base::text::counted;
+use checker_base::time_limit;
 use checker_base::trace::{Event, Line, Trace};
 use checker_base::verdict::Verdict;
 
@@ -154,7 +155,10 @@ impl<'a> Place<'a> {
 
 /// Iterates over the lines of a trace.
 fn places(trace: &Trace) -> impl Iterator<Item = Place<'_>> {
-    (0..trace.lines.len()).map(move |seq| Place { trace, seq })
+    (0..trace.lines.len()).map(move |seq| {
+        time_limit::spend(1);
+        Place { trace, seq }
+    })
 }
 
 /// Groups traces by node, in order of incarnation.

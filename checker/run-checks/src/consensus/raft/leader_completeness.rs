@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 
 use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::trace::{Event, Hash, Position, Trace};
+use rustc_hash::FxHashMap;
 
-use super::node_log::{Ancestry, NodeLog};
+use super::node_log::{Ancestry, Lookups, NodeLog};
 use super::{Place, by_node, conclude, counted, places, violation};
 
 /// Name of the check.
@@ -20,6 +21,7 @@ pub const NAME: &str = "leader-completeness";
 pub fn check(traces: &[Trace]) -> CheckReport {
     let commits = furthest_commits(traces);
     let ancestry = Ancestry::collect(traces);
+    let mut decided = Decided::default();
     let mut checked = 0;
     let mut unclear = 0;
     let mut violations = Vec::new();
@@ -27,12 +29,12 @@ pub fn check(traces: &[Trace]) -> CheckReport {
         let mut log = NodeLog::default();
         for place in incarnations.into_iter().flat_map(places) {
             if let Event::BecameLeader { last_index, .. } = place.line().event {
-                let leader = Leader { place, last_index, log: &log, ancestry: &ancestry };
-                match leader.evaluate(&commits) {
+                let mut leader = Leader { place, last_index, log: Lookups::new(&log, &ancestry) };
+                match leader.evaluate(&commits, &mut decided) {
                     Checked::Nothing => {}
                     Checked::Complete => checked += 1,
                     Checked::Unclear => unclear += 1,
-                    Checked::Incomplete(violation) => violations.push(*violation),
+                    Checked::Lacks(commit, held) => violations.push(leader.lacks(commit, held)),
                 }
             }
             log.follow(place.trace, place.seq);
@@ -54,11 +56,17 @@ pub fn check(traces: &[Trace]) -> CheckReport {
     report
 }
 
-/// The highest commit that any node reported in each term.
-type Commits<'a> = BTreeMap<u64, (Position, Place<'a>)>;
+/// The highest commit that any node reported in a term.
+struct Commit<'a> {
+    at: Position,
+    place: Place<'a>,
+    /// The highest index that was committed in this term or an earlier one.
+    index_max: u64,
+}
 
-fn furthest_commits(traces: &[Trace]) -> Commits<'_> {
-    let mut furthest: Commits<'_> = BTreeMap::new();
+/// Lists the highest commit of each term, in order of terms.
+fn furthest_commits(traces: &[Trace]) -> Vec<Commit<'_>> {
+    let mut furthest = BTreeMap::new();
     for place in traces.iter().flat_map(places) {
         let (Event::Committed { at } | Event::Applied { at, .. } | Event::Installed { at, .. }) =
             place.line().event
@@ -71,50 +79,102 @@ fn furthest_commits(traces: &[Trace]) -> Commits<'_> {
             *known = (at, place);
         }
     }
-    furthest
+
+    let mut commits = Vec::new();
+    let mut index_max = 0;
+    for (at, place) in furthest.into_values() {
+        index_max = index_max.max(at.index);
+        commits.push(Commit { at, place, index_max });
+    }
+    commits
 }
 
 /// A leader at its election.
-struct Leader<'a, 'b> {
+struct Leader<'a> {
     place: Place<'a>,
     last_index: u64,
-    log: &'b NodeLog,
-    ancestry: &'b Ancestry,
+    log: Lookups<'a>,
 }
 
 /// The result of checking a leader.
-enum Checked {
+#[derive(Clone, Copy)]
+enum Checked<'a> {
     /// No entry had been committed in an earlier term.
     Nothing,
     /// It had all committed entries.
     Complete,
     /// The traces do not show its log.
     Unclear,
-    /// It lacked a committed entry.
-    Incomplete(Box<Violation>),
+    /// It lacked a committed entry. It had this other hash there, or its log ended before.
+    Lacks(&'a Commit<'a>, Option<Hash>),
 }
 
-impl<'a> Leader<'a, '_> {
+/// The results for the commits up to a term, by that term and the hash of the log that covers them.
+/// Leaders with equal logs share a result, so a run with many terms does not take quadratic time.
+type Decided<'a> = FxHashMap<(u64, Hash), Checked<'a>>;
+
+impl Leader<'_> {
     /// Compares the leader's log with the highest commit of each earlier term.
-    fn evaluate(&self, commits: &Commits<'a>) -> Checked {
-        let mut checked = Checked::Nothing;
-        let earlier_terms = commits.range(..self.place.line().term);
-        for (_, (at, committed)) in earlier_terms {
-            let held = self.log.hash(at.index, self.ancestry);
-            if at.index > self.last_index {
-                return Checked::Incomplete(Box::new(self.lacks(*at, *committed, None)));
-            } else if held.is_some_and(|hash| hash != at.hash) {
-                return Checked::Incomplete(Box::new(self.lacks(*at, *committed, held)));
-            } else if held.is_none() {
-                checked = Checked::Unclear;
-            } else if matches!(checked, Checked::Nothing) {
-                checked = Checked::Complete;
+    fn evaluate<'a>(
+        &mut self,
+        commits: &'a [Commit<'a>],
+        decided: &mut Decided<'a>,
+    ) -> Checked<'a> {
+        let term = self.place.line().term;
+        let earlier = &commits[..commits.partition_point(|it| it.place.line().term < term)];
+        let (count, mut checked) = self.longest_decided(earlier, decided);
+        for commit in &earlier[count..] {
+            checked = self.compare(commit, checked);
+            // The traces may show more of the same log for another leader.
+            let is_decided = !matches!(checked, Checked::Unclear);
+            if is_decided && let Some(key) = self.key(commit) {
+                decided.insert(key, checked);
             }
         }
         checked
     }
 
-    fn lacks(&self, at: Position, committed: Place<'a>, held: Option<Hash>) -> Violation {
+    /// Returns how many of the first commits were compared with an equal log, and the result.
+    fn longest_decided<'a>(
+        &mut self,
+        commits: &[Commit<'_>],
+        decided: &Decided<'a>,
+    ) -> (usize, Checked<'a>) {
+        for (number, commit) in commits.iter().enumerate().rev() {
+            if let Some(key) = self.key(commit)
+                && let Some(checked) = decided.get(&key)
+            {
+                return (number + 1, *checked);
+            }
+        }
+        (0, Checked::Nothing)
+    }
+
+    /// Returns the key in [`Decided`] of the commits up to this one, if the log covers them.
+    fn key(&mut self, commit: &Commit<'_>) -> Option<(u64, Hash)> {
+        if commit.index_max > self.last_index {
+            return None;
+        }
+        Some((commit.place.line().term, self.log.hash(commit.index_max)?))
+    }
+
+    /// Extends the result for the commits of the earlier terms by the next one.
+    fn compare<'a>(&mut self, commit: &'a Commit<'a>, before: Checked<'a>) -> Checked<'a> {
+        if let Checked::Lacks(..) = before {
+            return before;
+        }
+        if commit.at.index > self.last_index {
+            return Checked::Lacks(commit, None);
+        }
+        match (self.log.hash(commit.at.index), before) {
+            (Some(held), _) if held != commit.at.hash => Checked::Lacks(commit, Some(held)),
+            (None, _) | (_, Checked::Unclear) => Checked::Unclear,
+            (Some(_), _) => Checked::Complete,
+        }
+    }
+
+    fn lacks(&self, commit: &Commit<'_>, held: Option<Hash>) -> Violation {
+        let Commit { at, place: committed, .. } = *commit;
         let node = &self.place.trace.node;
         let term = self.place.line().term;
         let Position { index, entry_term, hash } = at;
@@ -234,5 +294,90 @@ mod tests {
         // Nor does another one that had everything speak for it.
         let both = "n2.1 1 restart 3@1 f\nn2.1 2 leader 3@1\nn3.1 1 append 1@1 a\nn3.1 1 append 2@1 b\nn3.1 3 leader 2@1";
         unknown(check, &(COMMITTED.to_string() + both));
+    }
+
+    /// Writes the traces of three nodes that take turns to lead. They copy logs from each other, or
+    /// install them as snapshots, and some of them lack commits.
+    fn random_traces(mut seed: u64) -> String {
+        let mut choose = |bound: usize| {
+            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (seed >> 33) as usize % bound
+        };
+        let mut logs = [vec![1], vec![1], vec![1]];
+        let mut latest = 0;
+        let mut text = String::new();
+        for term in 1..12 {
+            let node = choose(3);
+            let mut line = |event: String| text += &format!("n{node}.1 {term} {event}\n");
+            let mut log = logs[if choose(8) == 0 { node } else { latest }].clone();
+            let (length, last) = (log.len(), log[log.len() - 1]);
+            if choose(2) == 0 {
+                line(format!("install {length}@1 {last:x} {length}"));
+            } else {
+                (1..).zip(&log).for_each(|(at, hash)| line(format!("append {at}@1 {hash:x}")));
+            }
+            line(format!("leader {length}@1"));
+            // No two entries have the same hash, so equal hashes mean equal logs.
+            log.push(term + 1);
+            if choose(10) > 0 {
+                line(format!("append {}@1 {:x}", length + 1, term + 1));
+            }
+            let committed = choose(log.len());
+            line(format!("commit {}@1 {:x}", committed + 1, log[committed]));
+            logs[node] = log;
+            latest = node;
+        }
+        text
+    }
+
+    /// Compares a log with every commit. Returns the term of the first that it lacks, or else
+    /// whether all were compared.
+    fn by_definition(
+        log: &NodeLog,
+        last_index: u64,
+        ancestry: &Ancestry,
+        commits: &[Commit<'_>],
+    ) -> Result<bool, u64> {
+        let mut is_clear = true;
+        for Commit { at, place, .. } in commits {
+            let held = log.hash(at.index, ancestry);
+            if at.index > last_index || held.is_some_and(|hash| hash != at.hash) {
+                return Err(place.line().term);
+            }
+            is_clear &= held.is_some();
+        }
+        Ok(is_clear)
+    }
+
+    #[test]
+    fn shared_results_are_those_of_comparing_each_leader_with_every_commit() {
+        for seed in 0..300 {
+            let traces = checker_base::fixtures::traces(&random_traces(seed));
+            let commits = furthest_commits(&traces);
+            let ancestry = Ancestry::collect(&traces);
+            let mut decided = Decided::default();
+            for trace in &traces {
+                let mut log = NodeLog::default();
+                for place in places(trace) {
+                    log.follow(trace, place.seq);
+                    let Event::BecameLeader { last_index, .. } = place.line().event else {
+                        continue;
+                    };
+                    let lookups = Lookups::new(&log, &ancestry);
+                    let mut leader = Leader { place, last_index, log: lookups };
+                    let found = match leader.evaluate(&commits, &mut decided) {
+                        Checked::Nothing | Checked::Complete => Ok(true),
+                        Checked::Unclear => Ok(false),
+                        Checked::Lacks(commit, _) => Err(commit.place.line().term),
+                    };
+                    let earlier = &commits[..place.line().term as usize - 1];
+                    assert_eq!(
+                        found,
+                        by_definition(&log, last_index, &ancestry, earlier),
+                        "{seed}"
+                    );
+                }
+            }
+        }
     }
 }

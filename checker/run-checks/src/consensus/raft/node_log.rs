@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checker_base::time_limit;
 use checker_base::trace::{Event, Hash, Line, Position, Trace};
 use rustc_hash::FxHashMap;
 
@@ -43,12 +44,7 @@ impl NodeLog {
     /// from a later entry and the traces of others.
     pub(super) fn hash(&self, index: u64, ancestry: &Ancestry) -> Option<Hash> {
         let (known, hash) = self.hashes.range(index..).next()?;
-        // Walk back from the nearest known entry, one predecessor at a time.
-        let mut hash = *hash;
-        for above in (index + 1..=*known).rev() {
-            hash = ancestry.before(above, hash)?;
-        }
-        Some(hash)
+        ancestry.walk_back(*known, *hash, index)
     }
 
     fn truncate(&mut self, from: u64) {
@@ -97,6 +93,33 @@ impl NodeLog {
     }
 }
 
+/// Looks up many hashes of one log. Each lookup walks back only from the nearest earlier one.
+pub(super) struct Lookups<'a> {
+    log: &'a NodeLog,
+    ancestry: &'a Ancestry,
+    /// The result of each lookup so far.
+    found: BTreeMap<u64, Option<Hash>>,
+}
+
+impl<'a> Lookups<'a> {
+    pub(super) fn new(log: &'a NodeLog, ancestry: &'a Ancestry) -> Self {
+        Self { log, ancestry, found: BTreeMap::new() }
+    }
+
+    /// Returns the same as [`NodeLog::hash`].
+    pub(super) fn hash(&mut self, index: u64) -> Option<Hash> {
+        time_limit::spend(1);
+        let (known, _) = self.log.hashes.range(index..).next()?;
+        let hash = match self.found.range(index..*known).next() {
+            Some((above, Some(hash))) => self.ancestry.walk_back(*above, *hash, index),
+            Some((_, None)) => None,
+            None => self.log.hash(index, self.ancestry),
+        };
+        self.found.insert(index, hash);
+        hash
+    }
+}
+
 /// The previous entry of each entry in any log. A chained hash stands for all entries before it. So
 /// two neighbours in one trace show the previous entry for every log that has the second.
 #[derive(Debug, Default)]
@@ -130,9 +153,13 @@ impl Ancestry {
         ancestry
     }
 
-    /// Returns the hash of the previous entry.
-    fn before(&self, index: u64, hash: Hash) -> Option<Hash> {
-        self.0.get(&(index, hash)).copied()
+    /// Returns the hash at the index `to` of a log that has this hash at the index `from`.
+    fn walk_back(&self, from: u64, mut hash: Hash, to: u64) -> Option<Hash> {
+        for above in (to + 1..=from).rev() {
+            time_limit::spend(1);
+            hash = *self.0.get(&(above, hash))?;
+        }
+        Some(hash)
     }
 }
 

@@ -114,7 +114,7 @@ fn contains(times: &[(u64, u64)], time: u64) -> bool {
     next.checked_sub(1).is_some_and(|last| time <= times[last].1)
 }
 
-/// The time of the first election of each term.
+/// Returns each term with a leader, and when the first leader of this or a later term was elected.
 fn elections(timelines: &BTreeMap<&str, Timeline>) -> BTreeMap<u64, u64> {
     let mut elections = BTreeMap::new();
     for &(time, term, role) in timelines.values().flat_map(|timeline| &timeline.roles) {
@@ -122,6 +122,11 @@ fn elections(timelines: &BTreeMap<&str, Timeline>) -> BTreeMap<u64, u64> {
             let first = elections.entry(term).or_insert(time);
             *first = time.min(*first);
         }
+    }
+    let mut earliest = u64::MAX;
+    for time in elections.values_mut().rev() {
+        earliest = earliest.min(*time);
+        *time = earliest;
     }
     elections
 }
@@ -202,7 +207,8 @@ impl Timeline {
     fn role(&self, time: u64, elections: &BTreeMap<u64, u64>) -> Option<&'static str> {
         let next = self.roles.partition_point(|(since, ..)| *since <= time);
         let (_, term, role) = self.roles.get(next.checked_sub(1)?)?;
-        let has_successor = || elections.range(term + 1..).any(|(_, elected)| *elected <= time);
+        let has_successor =
+            || elections.range(term + 1..).next().is_some_and(|(_, elected)| *elected <= time);
         Some(if *role == "leader" && has_successor() { "deposed leader" } else { role })
     }
 }

@@ -31,13 +31,14 @@ pub(super) fn lines(
 ) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut names = logs::names(run);
-    names.sort_by_key(|name| {
+    names.sort_by_cached_key(|name| {
         let times = LineTimes::read(&run.join("logs").join(name))?;
         // The distance is 0 if the log spans the moment.
         let begins_after = times.of(1).saturating_sub(moment);
         let ends_before = moment.saturating_sub(times.of(usize::MAX));
         Some(begins_after.max(ends_before))
     });
+    let lifetimes = Lifetimes::of(history);
     for (left, name) in (1..=names.len() as u64).rev().zip(names) {
         if lines.len() >= lines_max {
             caveats.push(format!(
@@ -46,7 +47,7 @@ pub(super) fn lines(
             ));
             break;
         }
-        match read(&run.join("logs").join(&name), &name, info, history) {
+        match read(&run.join("logs").join(&name), &name, info, history, &lifetimes) {
             Ok(own) => {
                 let full = own.iter().rfind(|line| line.text.ends_with(logs::FULL));
                 caveats.extend(full.map(|last| {
@@ -64,7 +65,13 @@ pub(super) fn lines(
 }
 
 /// Reads one log. Without recorded times, it estimates them from the log and from the history.
-fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::Result<Vec<Line>> {
+fn read(
+    path: &Path,
+    name: &str,
+    info: &RunInfo,
+    history: &History,
+    lifetimes: &Lifetimes<'_>,
+) -> std::io::Result<Vec<Line>> {
     let text = logs::read(path)?;
     let times = LineTimes::read(path);
     let in_file = |source| {
@@ -83,7 +90,7 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
         None => {
             let first = text.lines().find_map(|line| timestamps.read(line));
             first
-                .or_else(|| exit_or_start(history, source.node.as_deref()?, incarnation?))
+                .or_else(|| lifetimes.exit_or_start(source.node.as_deref()?, incarnation?))
                 .unwrap_or(0)
         }
     };
@@ -134,22 +141,47 @@ fn writer(stem: &str, nodes: &[String]) -> (Source, Option<u64>) {
     nodes.iter().find_map(of_node).unwrap_or_else(|| (Source::new(Origin::Log, stem, None), None))
 }
 
-/// Returns when a process exited by itself, or else when it was restarted.
-fn exit_or_start(history: &History, node: &str, incarnation: u64) -> Option<u64> {
-    let process = (Some(node), Some(incarnation));
-    let exit = Note::NodeDied
-        .lines(history)
-        .find(|it| (it.node.as_deref(), NodeLine::of(it).incarnation()) == process);
-    let start = || {
-        history.nemesis().iter().find(|event| {
-            FaultLine::of(event).nodes().any(|it| {
-                let is_failed_restart = incarnation > 1 && it.did_not_start().is_some();
-                let failed = is_failed_restart.then_some(incarnation);
-                (it.node(), it.incarnation().or(failed)) == process
-            })
-        })
-    };
-    exit.or_else(start).map(|event| event.time)
+/// When the processes of nodes began and ended. A long run has thousands, each with a log.
+#[derive(Default)]
+struct Lifetimes<'a> {
+    /// When each exited by itself, by node and incarnation.
+    exits: HashMap<(&'a str, u64), u64>,
+    /// When a fault first names each, which is at its restart.
+    starts: HashMap<(&'a str, u64), u64>,
+    /// When each node first failed to start. Such a line may have no incarnation.
+    failed_starts: HashMap<&'a str, u64>,
+}
+
+impl<'a> Lifetimes<'a> {
+    fn of(history: &'a History) -> Self {
+        let mut lifetimes = Self::default();
+        for event in history.nemesis() {
+            if Note::NodeDied.is(event)
+                && let Some(process) = event.node.as_deref().zip(NodeLine::of(event).incarnation())
+            {
+                lifetimes.exits.entry(process).or_insert(event.time);
+            }
+            for line in FaultLine::of(event).nodes() {
+                let Some(node) = line.node() else { continue };
+                if let Some(incarnation) = line.incarnation() {
+                    lifetimes.starts.entry((node, incarnation)).or_insert(event.time);
+                } else if line.did_not_start().is_some() {
+                    lifetimes.failed_starts.entry(node).or_insert(event.time);
+                }
+            }
+        }
+        lifetimes
+    }
+
+    /// Returns when a process exited by itself, or else when it was restarted.
+    fn exit_or_start(&self, node: &str, incarnation: u64) -> Option<u64> {
+        if let Some(exit) = self.exits.get(&(node, incarnation)) {
+            return Some(*exit);
+        }
+        let start = self.starts.get(&(node, incarnation));
+        let failed_restart = if incarnation > 1 { self.failed_starts.get(node) } else { None };
+        start.into_iter().chain(failed_restart).min().copied()
+    }
 }
 
 /// Returns the executions of commands by their ids.

@@ -1,6 +1,7 @@
 //! PURE. The durable content of a changed file, kept as an undo log of its overwritten pages.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::ops::Range;
@@ -10,6 +11,10 @@ pub(crate) const PAGE: u64 = 4096;
 /// The most writes of one file that are remembered, so that one of them can be torn.
 const WRITES_MAX: usize = 1024;
 
+/// The bytes of every kept page that has no data. A server truncates its preallocated log at each
+/// start, and a copy of those zeros would take as much memory as the whole log.
+static ZEROS: [u8; PAGE as usize] = [0; _];
+
 /// The durable content of a file that has changed since its last sync: its size, and the old bytes
 /// of the pages that were overwritten or truncated. All other bytes are still in the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,7 +23,7 @@ pub(crate) struct Contents {
     /// Where the data ends. From there to `size`, there are zeros.
     pub(crate) data_end: u64,
     /// Old bytes by page number.
-    pub(crate) pages: BTreeMap<u64, Vec<u8>>,
+    pub(crate) pages: BTreeMap<u64, Cow<'static, [u8]>>,
     /// The writes since the last sync, oldest first.
     pub(crate) writes: VecDeque<Range<u64>>,
     /// The number of bytes in all writes since the last sync.
@@ -54,7 +59,8 @@ impl Contents {
             let offset = page * PAGE;
             let mut bytes = vec![0; PAGE.min(self.data_end - offset) as usize];
             read(offset, &mut bytes)?;
-            self.pages.insert(page, bytes);
+            let zeros = &ZEROS[..bytes.len()];
+            self.pages.insert(page, if bytes == zeros { zeros.into() } else { bytes.into() });
         }
         Ok(())
     }
@@ -127,6 +133,7 @@ impl Contents {
     pub(crate) fn apply_metadata(&mut self) {
         for hole in std::mem::take(&mut self.holes) {
             for (page, bytes) in self.pages.range_mut(pages(&hole)) {
+                let Cow::Owned(bytes) = bytes else { continue };
                 let place = |at: u64| bytes.len().min(at.saturating_sub(page * PAGE) as usize);
                 let within = place(hole.start)..place(hole.end);
                 bytes[within].fill(0);
@@ -136,7 +143,7 @@ impl Contents {
         self.pages.retain(|page, _| page * PAGE < self.data_end);
         // The data may now end within the last kept page.
         if let Some((page, bytes)) = self.pages.iter_mut().next_back() {
-            bytes.truncate((self.data_end - page * PAGE) as usize);
+            bytes.to_mut().truncate((self.data_end - page * PAGE) as usize);
         }
     }
 
@@ -159,13 +166,13 @@ impl Contents {
 
     /// Returns the old bytes with their offsets.
     pub(crate) fn old_bytes(&self) -> impl Iterator<Item = (u64, &[u8])> {
-        self.pages.iter().map(|(page, bytes)| (page * PAGE, bytes.as_slice()))
+        self.pages.iter().map(|(page, bytes)| (page * PAGE, &**bytes))
     }
 
     /// Whether a kept page has a block on the device. A page of zeros counts as a hole: a disk
     /// without power is an ordinary directory, which does not say how the zeros came about.
     fn has_block(&self, page: u64) -> bool {
-        let has_data = |bytes: &Vec<u8>| bytes.iter().any(|byte| *byte != 0);
+        let has_data = |bytes: &Cow<'_, [u8]>| **bytes != ZEROS[..bytes.len()];
         page * PAGE < self.next_data_end && self.pages.get(&page).is_some_and(has_data)
     }
 }
@@ -173,4 +180,25 @@ impl Contents {
 /// Returns the numbers of the pages that a range of bytes touches.
 pub(crate) fn pages(bytes: &Range<u64>) -> Range<u64> {
     bytes.start / PAGE..bytes.end.div_ceil(PAGE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_pages_with_data_are_copied() {
+        let mut file = vec![0; 100 * PAGE as usize + 10];
+        file[PAGE as usize] = 1;
+        let read = |offset: u64, bytes: &mut [u8]| {
+            bytes.copy_from_slice(&file[offset as usize..][..bytes.len()]);
+            Ok(())
+        };
+        let mut contents = Contents::durable(file.len() as u64);
+        contents.keep(&(0..u64::MAX), read).unwrap();
+
+        let copies = contents.pages.values().filter(|bytes| matches!(bytes, Cow::Owned(_)));
+        assert_eq!(copies.count(), 1);
+        assert!(contents.old_bytes().flat_map(|(_, bytes)| bytes).eq(&file));
+    }
 }

@@ -23,7 +23,7 @@ pub struct InputLimits {
     /// The size in bytes of every other input: histories in other forms than our JSON lines, traces
     /// and certificates. 4 GiB by default.
     pub bytes_in_memory: u64,
-    /// The length of a line in bytes. 256 MiB by default.
+    /// The length in bytes of a line, and of an event in a list. 256 MiB by default.
     pub line_bytes: u64,
     /// How many times its own size a compressed file may decompress to. The first 16 MiB are free.
     /// 200 by default; histories decompress to 10 to 50 times their size.
@@ -98,10 +98,17 @@ fn has_writer(pipe: &File) -> io::Result<bool> {
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
     let file = open(path, limits)?;
     let mut bytes = Vec::new();
-    let expected_bytes = file.metadata()?.len().min(limits.bytes_in_memory);
-    bytes.try_reserve(usize::try_from(expected_bytes).unwrap_or(0))?;
+    let length = length_within(&file, limits.bytes_in_memory)?;
+    bytes.try_reserve(usize::try_from(length).unwrap_or(0))?;
     decode(Limited::new(file, limits.bytes_in_memory)).read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+/// Returns the length of a file, which is 0 for a pipe. Refuses one that is too large, before any
+/// of it is read.
+pub(crate) fn length_within(file: &File, bytes_max: u64) -> io::Result<u64> {
+    let length = file.metadata()?.len();
+    if length > bytes_max { Err(too_large(bytes_max)) } else { Ok(length) }
 }
 
 /// A reader that fails as soon as it has read more than a number of bytes.
@@ -125,14 +132,49 @@ impl<R: Read> Read for Limited<R> {
     }
 }
 
+/// A reader that fails as soon as a line has more than a number of bytes.
+pub(crate) struct LimitedLines<R> {
+    inner: R,
+    /// The number of bytes since the last newline.
+    line_bytes: u64,
+    bytes_max: u64,
+}
+
+impl<R: Read> LimitedLines<R> {
+    pub(crate) fn new(inner: R, bytes_max: u64) -> Self {
+        Self { inner, line_bytes: 0, bytes_max }
+    }
+}
+
+impl<R: Read> Read for LimitedLines<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        // No line that is too long can end within so few bytes, so only the last must be measured.
+        let room = self.bytes_max.saturating_add(1).saturating_sub(self.line_bytes);
+        let length = self.inner.by_ref().take(room).read(buffer)?;
+        self.line_bytes = match memchr::memrchr(b'\n', &buffer[..length]) {
+            Some(newline) => (length - newline - 1) as u64,
+            None => self.line_bytes + length as u64,
+        };
+        if self.line_bytes > self.bytes_max {
+            return Err(too_long_line(self.bytes_max));
+        }
+        Ok(length)
+    }
+}
+
 /// The error for an input of more than `bytes_max` bytes.
-pub(crate) fn too_large(bytes_max: u64) -> io::Error {
+fn too_large(bytes_max: u64) -> io::Error {
     exceeded(&format!("it has more than {} of text", size(bytes_max)), "--max-bytes")
 }
 
 /// The error for a line of more than `bytes_max` bytes.
-pub(crate) fn too_long_line(bytes_max: u64) -> io::Error {
+fn too_long_line(bytes_max: u64) -> io::Error {
     exceeded(&format!("a line is longer than {}", size(bytes_max)), "--max-line")
+}
+
+/// The error for an event of more than `bytes_max` bytes, in a list or over several lines.
+pub(crate) fn too_long_event(bytes_max: u64) -> io::Error {
+    exceeded(&format!("an event is longer than {}", size(bytes_max)), "--max-line")
 }
 
 /// The error for an input over a limit, with the option that raises it.

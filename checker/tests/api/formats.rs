@@ -570,6 +570,38 @@ fn input_over_a_limit_is_refused_with_the_option_that_raises_it() {
 }
 
 #[test]
+fn every_form_is_read_up_to_the_limit_of_a_line_and_refused_beyond_it() {
+    let forms = [
+        ("", r#"{"index":0,"time":0,"process":0,"type":"invoke","f":"write","value":"X"}"#, ""),
+        ("", r#"{"process":0,"type":"invoke","f":"write","value":"X"}"#, ""),
+        ("[", r#"{"process":0,"type":"invoke","f":"write","value":"X"}"#, "]"),
+        ("", r#"{:process 0, :type :invoke, :f :write, :value "X"}"#, ""),
+        ("[", r#"{:process 0, :type :invoke, :f :write, :value "X"}"#, "]"),
+        ("", "0\t:invoke\t:write\t\"X\"", ""),
+        ("", "INFO  jepsen.util - 0\t:invoke\t:write\t\"X\"", ""),
+        ("client,op,value,start_ms,end_ms\n", "0,write,X,1,2", ""),
+    ];
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let mut limits = InputLimits::default();
+    for (before, event, after) in forms {
+        let event = event.replace('X', &"x".repeat(100));
+        for (compression, end) in
+            [(Compression::None, "\n"), (Compression::None, ""), (Compression::Gzip, "\n")]
+        {
+            let mut out = Compressor::new(Vec::new(), compression);
+            write!(out, "{before}{event}{after}{end}").unwrap();
+            std::fs::write(file.path(), out.finish().unwrap()).unwrap();
+
+            limits.line_bytes = event.len() as u64;
+            History::read_as(file.path(), &limits.into()).expect(&event);
+            limits.line_bytes -= 1;
+            let error = History::read_as(file.path(), &limits.into()).expect_err(&event);
+            assert!(error.to_string().ends_with("bytes; --max-line sets the limit"), "{error}");
+        }
+    }
+}
+
+#[test]
 fn packed_histories_are_read_from_frames_one_after_another_and_torn_ones_are_errors() {
     let (first, second) = JSON.split_at(JSON.find("{\"index\":4").unwrap());
     for compression in [Compression::Gzip, Compression::Zstd] {

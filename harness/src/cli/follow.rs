@@ -262,7 +262,9 @@ impl Lines {
             bail!("{path}: line {line} is longer than {max} bytes; --max-line sets the limit");
         }
         let context = || format!("cannot read {}", self.path.display());
-        let mut part = (&self.file).take(READ_BYTES as u64);
+        // A line that is too long must not end within this part, or it would pass unseen.
+        let room = self.line_bytes_max.saturating_add(1) - self.buffer.len() as u64;
+        let mut part = (&self.file).take(room.min(READ_BYTES as u64));
         let read = part.read_to_end(&mut self.buffer).with_context(context)?;
         if read == 0 && self.file.metadata().with_context(context)?.len() < self.position()? {
             bail!("{}: the file was truncated while it was being followed", self.path.display());

@@ -10,7 +10,7 @@ pub(super) struct InputLimitArguments {
     /// 4g otherwise]
     #[arg(long, value_name = "BYTES", value_parser = bytes)]
     max_bytes: Option<u64>,
-    /// Maximum length of a JSON line; at least 1m
+    /// Maximum length of a line, or of an event in a list
     #[arg(long, value_name = "BYTES", default_value = "256m", value_parser = bytes)]
     max_line: u64,
     /// Maximum expansion ratio of a compressed file, beyond its first 16 MiB

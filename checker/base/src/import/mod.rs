@@ -103,7 +103,7 @@ fn collect(
         csv::read(&head, stream, path, &mut events)?;
         return with_outputs_read(events, path);
     }
-    let mut text = Text::new(stream, path);
+    let mut text = Text::new(stream, path, options.limits.line_bytes);
     match form {
         Form::Edn => edn_events::read(&mut text, &mut events),
         Form::JepsenLog => log::read(&mut text, &mut events),

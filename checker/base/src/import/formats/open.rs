@@ -8,7 +8,7 @@ use crate::encoding::{Unreadable, has_lone_return};
 use crate::history::read::formats::chunk::Input;
 use crate::history::read::formats::decompress::{self, compression, read_prefix};
 use crate::history::{Compression, FieldMap, lines};
-use crate::input::{self, InputLimits, Limited};
+use crate::input::{self, InputLimits, Limited, LimitedLines};
 
 /// Opens a file or a pipe and detects its form from the first bytes; none if it is not known.
 pub(crate) fn file(
@@ -21,11 +21,7 @@ pub(crate) fn file(
     let prefix = read_prefix(&mut file)?;
     if metadata.is_file() && compression(&prefix) == Compression::None {
         let form = Form::of(&prefix, map);
-        let length = metadata.len();
-        let bytes_max = bytes_max(form.as_ref(), limits);
-        if length > bytes_max {
-            return Err(input::too_large(bytes_max));
-        }
+        let length = input::length_within(&file, bytes_max(form.as_ref(), map, limits))?;
         if matches!(form, Some(Form::JsonLines)) {
             return Ok((form, Input::File(file, length)));
         }
@@ -55,15 +51,19 @@ fn stream(
         return Err(Unreadable::LineEnd.in_line(line));
     }
     let form = Form::of(&prefix, map);
-    let bytes_max = bytes_max(form.as_ref(), limits);
-    let whole = io::Cursor::new(prefix).chain(text);
+    let bytes_max = bytes_max(form.as_ref(), map, limits);
+    // Programs write a list of any length as one line, so its readers limit each event instead.
+    let is_list = matches!(form, Some(Form::Edn | Form::Objects))
+        && matches!(prefix.trim_ascii_start().first(), Some(b'[' | b'('));
+    let line_bytes_max = if is_list { u64::MAX } else { limits.line_bytes };
+    let whole = LimitedLines::new(io::Cursor::new(prefix).chain(text), line_bytes_max);
     Ok((form, Input::Stream(Box::new(Limited::new(whole, bytes_max)))))
 }
 
 /// JSON lines are read in chunks. All other forms are collected before they are checked.
-fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
+fn bytes_max(form: Option<&Form>, map: &FieldMap, limits: &InputLimits) -> u64 {
     match form {
-        None | Some(Form::JsonLines) => limits.bytes,
-        Some(_) => limits.bytes_in_memory,
+        None | Some(Form::JsonLines) if map.mapping().is_none() => limits.bytes,
+        _ => limits.bytes_in_memory,
     }
 }

@@ -40,6 +40,7 @@ impl Mapping {
     pub(super) fn read(&self, path: &Path, options: &ReadOptions) -> Result<History, Error> {
         let mut records = Records::read(path, &options.limits, self.rules.has(Key::Where))?;
         records.select(&self.records)?;
+        records.limit_length(options.limits.line_bytes)?;
 
         let tuples = if options.tuples == Tuples::Keys { Tuples::Keys } else { Tuples::Values };
         let mut collector = Collector::new(tuples, &options.fields, path);

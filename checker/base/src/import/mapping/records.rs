@@ -17,7 +17,7 @@ use crate::history::read::syntax::text::{Place, SyntaxError, no_event};
 use crate::import::formats::csv;
 use crate::import::formats::form::Form;
 use crate::import::formats::open;
-use crate::input::{InputLimits, Limited};
+use crate::input::{InputLimits, too_long_event};
 
 const UNSUPPORTED: &str = "a map reads JSON, EDN, and CSV with at least three columns";
 
@@ -85,6 +85,14 @@ impl<'a> Records<'a> {
                 return Err(no_event(self.path, wrapper.place, &reason));
             }
             flatten(&self.text, wrapper.moved_to(&self.text, list), DEPTH_MAX, &mut self.spans);
+        }
+        Ok(())
+    }
+
+    /// Refuses a record of more than a number of bytes.
+    pub(super) fn limit_length(&self, bytes_max: u64) -> Result<(), Error> {
+        if self.spans.iter().any(|span| span.range.len() as u64 > bytes_max) {
+            return Err(Error::Io { path: self.path.into(), source: too_long_event(bytes_max) });
         }
         Ok(())
     }
@@ -201,7 +209,7 @@ fn load(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form>, String)>
     else {
         unreachable!("with a mapping, no file is taken for native JSON lines");
     };
-    Ok((form, encoding::read_to_string(Limited::new(stream, limits.bytes_in_memory))?))
+    Ok((form, encoding::read_to_string(stream)?))
 }
 
 /// Returns the first line if it looks like one object among others. It is parsed later, in

@@ -14,7 +14,7 @@ use crate::history::read::error::reason;
 use crate::history::read::syntax::line::{self, ChunkTables};
 use crate::history::sessions;
 use crate::history::{Event, Process, ValueId};
-use crate::input::too_long_line;
+use crate::input::LimitedLines;
 
 /// The size of a chunk in bytes.
 pub(crate) const CHUNK_BYTES: u64 = 1 << 20;
@@ -39,7 +39,7 @@ pub(crate) struct Source {
     next: u64,
     /// The beginning of a line whose end has not been read. Streams only.
     rest: Vec<u8>,
-    /// The longest line that is read, in bytes.
+    /// The longest line of a plain file, in bytes. A stream has that limit already.
     line_bytes_max: u64,
 }
 
@@ -60,7 +60,7 @@ impl Source {
                 numbers.into_par_iter().map(chunk).collect()
             }
             Input::Stream(stream) => {
-                let next = |_| next_lines(stream, &mut self.rest, line_bytes_max).transpose();
+                let next = |_| next_lines(stream, &mut self.rest).transpose();
                 let texts: Vec<_> = (0..count).map_while(next).collect();
                 let parse = |text: Vec<u8>| Chunk::of(&text);
                 texts.into_par_iter().map(|text| text.map(parse)).collect()
@@ -75,7 +75,8 @@ fn file_chunk(file: &File, length: u64, number: u64, line_bytes_max: u64) -> io:
     let end = ((number + 1) * CHUNK_BYTES).min(length);
     // The byte before the chunk shows whether a line begins with its first byte.
     let from = start.saturating_sub(1);
-    let mut reader = BufReader::with_capacity(BUFFER_BYTES, FileAt { file, offset: from, length });
+    let lines = LimitedLines::new(FileAt { file, offset: from, length }, line_bytes_max);
+    let mut reader = BufReader::with_capacity(BUFFER_BYTES, lines);
     let mut left = end - from;
     if start > 0 {
         left -= reader.by_ref().take(left).skip_until(b'\n')? as u64;
@@ -95,12 +96,8 @@ fn file_chunk(file: &File, length: u64, number: u64, line_bytes_max: u64) -> io:
 
         // The next line ends beyond the buffer, or beyond the chunk.
         line.clear();
-        reader.by_ref().take(line_bytes_max.saturating_add(1)).read_until(b'\n', &mut line)?;
-        match line.last() {
-            None => return Err(io::ErrorKind::UnexpectedEof.into()),
-            Some(b'\n') => {}
-            Some(_) if line.len() as u64 <= line_bytes_max => {}
-            Some(_) => return Err(too_long_line(line_bytes_max)),
+        if reader.read_until(b'\n', &mut line)? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
         }
         chunk.add_lines(&line);
         left = left.saturating_sub(line.len() as u64);
@@ -126,11 +123,7 @@ impl Read for FileAt<'_> {
 
 /// Reads the next lines of a stream; nothing at its end. What follows the last newline is left for
 /// the next call.
-fn next_lines(
-    stream: &mut dyn Read,
-    rest: &mut Vec<u8>,
-    line_bytes_max: u64,
-) -> io::Result<Option<Vec<u8>>> {
+fn next_lines(stream: &mut dyn Read, rest: &mut Vec<u8>) -> io::Result<Option<Vec<u8>>> {
     let mut text = std::mem::take(rest);
     loop {
         let from = text.len();
@@ -141,9 +134,6 @@ fn next_lines(
         if let Some(newline) = memchr::memrchr(b'\n', &text[from..]) {
             *rest = text.split_off(from + newline + 1);
             return Ok(Some(text));
-        }
-        if text.len() as u64 > line_bytes_max {
-            return Err(too_long_line(line_bytes_max));
         }
     }
 }

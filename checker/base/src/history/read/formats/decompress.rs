@@ -10,11 +10,13 @@ use flate2::bufread::MultiGzDecoder;
 use super::foreign;
 use crate::encoding::{self, Stream};
 use crate::history::Compression;
-use crate::input::{self, InputLimits, Limited};
+use crate::input::{self, InputLimits, Limited, LimitedLines};
 
-/// Reads a whole file into memory, decompressed and decoded.
+/// Reads a whole file of lines into memory, decompressed and decoded.
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
-    let text = text(input::open(path, limits)?, limits)?;
+    let file = input::open(path, limits)?;
+    input::length_within(&file, limits.bytes_in_memory)?;
+    let text = LimitedLines::new(text(file, limits)?, limits.line_bytes);
     let mut bytes = Vec::new();
     Limited::new(text, limits.bytes_in_memory).read_to_end(&mut bytes)?;
     Ok(bytes)

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use crate::encoding::Stream;
 use crate::history::read::error::Error;
+use crate::input::too_long_event;
 
 /// The place where something begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,15 +74,25 @@ pub(crate) struct Text<'a> {
     has_input_ended: bool,
     /// The place of the next byte.
     place: Place,
+    /// The longest element that is read, in bytes.
+    element_bytes_max: u64,
 }
 
 /// How much to read at least at a time.
 const PIECE_BYTES: usize = 256 << 10;
 
 impl<'a> Text<'a> {
-    pub(crate) fn new(input: Stream, path: &'a Path) -> Self {
+    pub(crate) fn new(input: Stream, path: &'a Path, element_bytes_max: u64) -> Self {
         let place = Place::line(1);
-        Self { input, path, bytes: Vec::new(), at: 0, has_input_ended: false, place }
+        Self {
+            input,
+            path,
+            bytes: Vec::new(),
+            at: 0,
+            has_input_ended: false,
+            place,
+            element_bytes_max,
+        }
     }
 
     /// The place of the next byte.
@@ -118,7 +129,7 @@ impl<'a> Text<'a> {
                 Err(wrong) => wrong.is_end,
             };
             if may_go_on && !self.has_input_ended {
-                self.fill()?;
+                self.fill_for_element()?;
                 continue;
             }
             return Ok(parsed.map(|(element, length)| {
@@ -173,14 +184,36 @@ impl<'a> Text<'a> {
         Error::Line { path: self.path.into(), line: line as usize, reason }
     }
 
+    /// Reads more of an element. Of a long one, it reads a whole line, so that a line over the
+    /// limit is refused before its values fill the memory.
+    fn fill_for_element(&mut self) -> Result<(), Error> {
+        loop {
+            let known = self.bytes.len() - self.at;
+            self.fill()?;
+            let has_line_ended = self.has_input_ended || self.bytes[known..].contains(&b'\n');
+            if known < PIECE_BYTES || has_line_ended || self.is_full() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Whether the rest is longer than any element may be.
+    fn is_full(&self) -> bool {
+        (self.bytes.len() - self.at) as u64 > self.element_bytes_max
+    }
+
     /// Discards the consumed bytes, and reads more. The rest at least doubles, so that a long
     /// element is parsed again only a few times.
     fn fill(&mut self) -> Result<(), Error> {
+        if self.is_full() {
+            return Err(self.io(too_long_event(self.element_bytes_max)));
+        }
         self.bytes.drain(..self.at);
         self.at = 0;
-        let wanted = self.bytes.len().max(PIECE_BYTES);
-        let read = (&mut self.input).take(wanted as u64).read_to_end(&mut self.bytes);
-        let read = read.map_err(|source| self.io(source))?;
+        let room = self.element_bytes_max.saturating_add(1) - self.bytes.len() as u64;
+        let wanted = room.min(self.bytes.len().max(PIECE_BYTES) as u64);
+        let read = (&mut self.input).take(wanted).read_to_end(&mut self.bytes);
+        let read = read.map_err(|source| self.io(source))? as u64;
         self.has_input_ended = read < wanted;
         Ok(())
     }

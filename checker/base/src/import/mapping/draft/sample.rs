@@ -52,6 +52,7 @@ impl Sample {
         }
         let wrapper = wrapper(&file);
         file.select(wrapper.as_ref().map_or(&[], |list| &list.0))?;
+        file.limit_length(limits.line_bytes)?;
         let records: Vec<_> = parsed(&file).take(RECORDS_MAX).collect();
         if records.is_empty() {
             Err(no_event(path, Place::row(1), "the file has no record"))

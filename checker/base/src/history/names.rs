@@ -45,8 +45,9 @@ impl Names {
     }
 
     /// Returns the number of a name that is already in the table.
+    #[inline]
     pub(crate) fn known(&self, name: &[u8]) -> Option<u8> {
-        let place = self.names.iter().position(|known| known.as_bytes() == name)?;
+        let place = self.names.iter().position(|known| is_same(known.as_bytes(), name))?;
         Some(place as u8 + 1)
     }
 
@@ -59,6 +60,12 @@ impl Names {
     pub(crate) fn all(&self) -> impl Iterator<Item = &str> {
         self.names.iter().map(AsRef::as_ref)
     }
+}
+
+/// Compares names byte by byte. They are so short that a call of `memcmp` takes longer.
+#[inline]
+pub(crate) fn is_same(a: &[u8], b: &[u8]) -> bool {
+    a.len() == b.len() && a.iter().zip(b).all(|(a, b)| a == b)
 }
 
 #[cfg(test)]

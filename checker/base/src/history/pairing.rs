@@ -38,7 +38,7 @@ pub(crate) struct Pairing {
 impl Pairing {
     /// Adds an event of a client, with the map of its other fields or nil. Its names and values are
     /// interned in `self.history`. Returns the index of its operation.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take(
         &mut self,
         event: &ClientEvent,
@@ -203,13 +203,19 @@ impl ProcessStates {
 
     #[inline]
     fn set(&mut self, process: u32, slot: ProcessState) {
+        match self.small.get_mut(process as usize) {
+            Some(known) => *known = slot,
+            None => self.set_beyond_array(process, slot),
+        }
+    }
+
+    #[cold]
+    fn set_beyond_array(&mut self, process: u32, slot: ProcessState) {
         if process >= SMALL {
             self.large.insert(process, slot);
             return;
         }
-        if self.small.len() <= process as usize {
-            self.small.resize((process as usize + 1).next_power_of_two(), ProcessState::Idle);
-        }
+        self.small.resize((process as usize + 1).next_power_of_two(), ProcessState::Idle);
         self.small[process as usize] = slot;
     }
 }

@@ -21,8 +21,9 @@ pub(crate) const CHUNK_BYTES: u64 = 1 << 20;
 /// How many bytes of a file are read at a time. They stay in the cache until they are parsed.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// The usual length of a line, from which the number of events of a chunk is estimated.
-const USUAL_LINE_BYTES: usize = 80;
+/// An empty list for the events of a chunk. It is used again, because the allocator would return
+/// its pages to the kernel after each batch.
+pub(crate) type Buffer = Vec<ClientEvent>;
 
 /// The bytes of a history.
 pub(crate) enum Input {
@@ -36,7 +37,7 @@ pub(crate) enum Input {
 pub(crate) struct Source {
     input: Input,
     /// The next chunk of a plain file.
-    next: u64,
+    next: usize,
     /// The beginning of a line whose end has not been read. Streams only.
     rest: Vec<u8>,
     /// The longest line of a plain file, in bytes. A stream has that limit already.
@@ -48,29 +49,39 @@ impl Source {
         Self { input, next: 0, rest: Vec::new(), line_bytes_max }
     }
 
-    /// Reads and parses the next chunks; none at the end of the input.
-    pub(crate) fn chunks(&mut self, count: usize) -> Vec<io::Result<Chunk>> {
+    /// Reads and parses a chunk into each buffer; none at the end of the input.
+    pub(crate) fn chunks(&mut self, buffers: Vec<Buffer>) -> Vec<io::Result<Chunk>> {
+        let count = buffers.len();
         let line_bytes_max = self.line_bytes_max;
         match &mut self.input {
             Input::File(file, length) => {
                 let numbers =
-                    self.next..(self.next + count as u64).min(length.div_ceil(CHUNK_BYTES));
+                    self.next..(self.next + count).min(length.div_ceil(CHUNK_BYTES) as usize);
                 self.next = numbers.end;
-                let chunk = |number| file_chunk(file, *length, number, line_bytes_max);
-                numbers.into_par_iter().map(chunk).collect()
+                let chunk = |(number, buffer)| {
+                    file_chunk(file, *length, number as u64, line_bytes_max, buffer)
+                };
+                numbers.into_par_iter().zip(buffers).map(chunk).collect()
             }
             Input::Stream(stream) => {
                 let next = |_| next_lines(stream, &mut self.rest).transpose();
                 let texts: Vec<_> = (0..count).map_while(next).collect();
-                let parse = |text: Vec<u8>| Chunk::of(&text);
-                texts.into_par_iter().map(|text| text.map(parse)).collect()
+                let chunk =
+                    |(text, buffer): (io::Result<Vec<u8>>, _)| Ok(Chunk::of(&text?, buffer));
+                texts.into_par_iter().zip(buffers).map(chunk).collect()
             }
         }
     }
 }
 
 /// Parses the lines that begin in one chunk.
-fn file_chunk(file: &File, length: u64, number: u64, line_bytes_max: u64) -> io::Result<Chunk> {
+fn file_chunk(
+    file: &File,
+    length: u64,
+    number: u64,
+    line_bytes_max: u64,
+    events: Buffer,
+) -> io::Result<Chunk> {
     let start = number * CHUNK_BYTES;
     let end = ((number + 1) * CHUNK_BYTES).min(length);
     // The byte before the chunk shows whether a line begins with its first byte.
@@ -82,7 +93,7 @@ fn file_chunk(file: &File, length: u64, number: u64, line_bytes_max: u64) -> io:
         left -= reader.by_ref().take(left).skip_until(b'\n')? as u64;
     }
 
-    let mut chunk = Chunk::with_capacity(left as usize);
+    let mut chunk = Chunk { events, ..Chunk::default() };
     let mut line = Vec::new();
     while left > 0 && chunk.first_error.is_none() {
         let buffer = reader.fill_buf()?;
@@ -170,14 +181,15 @@ enum LineError {
 }
 
 impl Chunk {
-    fn of(text: &[u8]) -> Self {
-        let mut chunk = Self::with_capacity(text.len());
+    fn of(text: &[u8], events: Buffer) -> Self {
+        let mut chunk = Self { events, ..Self::default() };
         chunk.add_lines(text);
         chunk
     }
 
-    fn with_capacity(bytes: usize) -> Self {
-        Self { events: Vec::with_capacity(bytes / USUAL_LINE_BYTES), ..Self::default() }
+    pub(crate) fn into_buffer(mut self) -> Buffer {
+        self.events.clear();
+        self.events
     }
 
     /// Parses lines: with the fast parser if it can, and else with serde. Only the last line of the
@@ -278,14 +290,14 @@ impl Chunk {
     /// Adds the events to a history. `lines` is the number of lines before the chunk. Returns the
     /// first line that is not an event, from 1, with the reason.
     pub(crate) fn pair(
-        self,
+        &mut self,
         pairing: &mut Pairing,
         lines: usize,
     ) -> Result<Option<(usize, String)>, Malformed> {
         let rename = Renumbering::new(&self.tables, &mut pairing.history)
             .map_err(|reason| Malformed { line: lines + 1, reason })?;
-        let mut nemesis = self.nemesis.into_iter().peekable();
-        let mut blanks = self.blanks.into_iter().peekable();
+        let mut nemesis = self.nemesis.drain(..).peekable();
+        let mut blanks = self.blanks.drain(..).peekable();
 
         // Events do not store their lines, so count them again, with the blank lines in between.
         let mut line = lines;
@@ -299,22 +311,22 @@ impl Chunk {
             line
         };
 
-        let mut fields = self.fields.into_iter().peekable();
+        let mut fields = self.fields.drain(..).peekable();
         let count = self.events.len();
-        for (place, event) in self.events.into_iter().enumerate() {
+        for (place, event) in self.events.iter().enumerate() {
             while let Some((_, event)) = nemesis.next_if(|(before, _)| *before <= place) {
                 pairing.take_nemesis(event, next_line())?;
             }
             let fields = fields.next_if(|(of, _)| *of == place);
             let fields = fields.map_or(ValueId::NIL, |(_, fields)| rename.values.id(fields));
-            pairing.take(&rename.apply(event), fields, next_line())?;
+            pairing.take(&rename.apply(*event), fields, next_line())?;
         }
         for (before, event) in nemesis {
             assert!(before <= count);
             pairing.take_nemesis(event, next_line())?;
         }
 
-        match self.first_error {
+        match self.first_error.take() {
             Some((line, LineError::Malformed(reason))) => {
                 Err(Malformed { line: lines + line, reason })
             }

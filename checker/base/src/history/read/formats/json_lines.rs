@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::chunk::{Chunk, Source};
+use super::chunk::{Buffer, Chunk, Source};
 use crate::history::History;
 use crate::history::clients::ClientTable;
 use crate::history::operation::Malformed;
@@ -20,12 +20,13 @@ pub(crate) fn read(mut source: Source, path: &Path) -> Result<History, Error> {
     };
 
     let width = CHUNKS_PER_THREAD * rayon::current_num_threads();
-    let mut ahead = source.chunks(width);
+    let mut ahead = source.chunks(vec![Buffer::new(); width]);
+    let mut buffers = vec![Buffer::new(); width];
     while !ahead.is_empty() {
         let batch = std::mem::take(&mut ahead);
         // The next chunks are parsed while these are paired.
-        let (paired, read) = rayon::join(|| reader.add_all(batch), || source.chunks(width));
-        paired?;
+        let (paired, read) = rayon::join(|| reader.add_all(batch), || source.chunks(buffers));
+        buffers = paired?;
         ahead = read;
     }
 
@@ -50,19 +51,22 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn add_all(&mut self, chunks: Vec<std::io::Result<Chunk>>) -> Result<(), Error> {
+    /// Adds chunks, and returns their buffers.
+    fn add_all(&mut self, chunks: Vec<std::io::Result<Chunk>>) -> Result<Vec<Buffer>, Error> {
+        let mut buffers = Vec::new();
         for chunk in chunks {
             let io = |source| Error::Io { path: self.path.to_path_buf(), source };
-            let chunk = chunk.map_err(io)?;
-            self.add(chunk)?;
+            let mut chunk = chunk.map_err(io)?;
+            self.add(&mut chunk)?;
+            buffers.push(chunk.into_buffer());
         }
-        Ok(())
+        Ok(buffers)
     }
 
     /// Pairs the events of the next chunk, and adds them to the history.
-    fn add(&mut self, chunk: Chunk) -> Result<(), Error> {
+    fn add(&mut self, chunk: &mut Chunk) -> Result<(), Error> {
         let path = self.path.to_path_buf();
-        self.check_order(&chunk)?;
+        self.check_order(chunk)?;
         let lines_before = self.lines;
         self.lines += chunk.lines;
         if chunk.is_cut_off {

@@ -5,7 +5,7 @@
 //! else (escapes, floats, fields of faults) to serde: `None` means *not supported here*,
 //! never *invalid*. A test shows that serde gives the same result for every accepted line.
 
-use crate::history::names::{NONE, Names};
+use crate::history::names::{NONE, Names, is_same};
 use crate::history::pairing::ClientEvent;
 use crate::history::{Event, EventType, ValueId, Values};
 
@@ -59,7 +59,7 @@ impl ChunkTables {
 
     #[inline]
     fn text(&mut self, text: &[u8]) -> Option<ValueId> {
-        if let Some((_, id)) = self.first_texts.iter().find(|(known, _)| **known == *text) {
+        if let Some((_, id)) = self.first_texts.iter().find(|(known, _)| is_same(known, text)) {
             return Some(*id);
         }
         if let Some(id) = self.values.known_text(text) {
@@ -80,43 +80,19 @@ pub(crate) fn event<'a>(
     text: &'a [u8],
     tables: &mut ChunkTables,
 ) -> Option<(u64, ClientEvent, &'a [u8])> {
-    let mut cursor = Cursor { rest: text };
     tables.fields.clear();
-    let mut fields = match Fields::usual_beginning(&mut cursor, tables) {
-        Some(fields) => fields,
-        None => {
-            cursor.rest = text;
-            cursor.expect(b'{')?;
-            Fields::default()
-        }
+    let mut cursor = Cursor { rest: text };
+    let Some(mut fields) = Fields::usual_beginning(&mut cursor, tables) else {
+        let mut cursor = Cursor { rest: text };
+        cursor.expect(b'{')?;
+        return Fields::default().read_others(cursor, tables);
     };
-
-    loop {
-        let name = cursor.text()?;
-        cursor.expect(b':')?;
-        fields.read(name, &mut cursor, tables)?;
-        match cursor.next()? {
-            b',' => cursor.skip_blanks(),
-            b'}' => break,
-            _ => return None,
-        }
+    fields.read_usual_data(&mut cursor, tables)?;
+    if cursor.skip(b"}").is_some() {
+        return fields.finish(cursor);
     }
-    cursor.end_line()?;
-
-    Some((
-        fields.index?,
-        ClientEvent {
-            time: fields.time?,
-            process: fields.process?,
-            key: fields.key.unwrap_or(ValueId::NIL),
-            value: fields.value.unwrap_or(ValueId::NIL),
-            event_type: fields.event_type?,
-            function: fields.function?,
-            node: fields.node.unwrap_or(NONE),
-            error: fields.error.unwrap_or(NONE),
-        },
-        cursor.rest,
-    ))
+    cursor.expect(b',')?;
+    fields.read_others(cursor, tables)
 }
 
 /// The fields of an event that a line has had so far.
@@ -149,8 +125,59 @@ impl Fields {
         fields.event_type = Some(cursor.event_type()?);
         cursor.skip(b",\"f\":")?;
         fields.function = Some(named(&mut tables.functions, cursor.text()?)?);
-        cursor.skip(b",")?;
         Some(fields)
+    }
+
+    /// Reads those of the key, the value and the node that follow in this order.
+    #[inline]
+    fn read_usual_data(&mut self, cursor: &mut Cursor<'_>, tables: &mut ChunkTables) -> Option<()> {
+        if cursor.name(b",\"key\":") {
+            self.key = Some(cursor.key(tables)?);
+        }
+        if cursor.name(b",\"value\":") {
+            self.value = Some(cursor.value(tables, DEPTH_MAX)?);
+        }
+        if cursor.name(b",\"node\":") {
+            self.node = Some(named(&mut tables.nodes, cursor.text()?)?);
+        }
+        Some(())
+    }
+
+    /// Reads the remaining fields, in any order. It is a function of its own, so that the fields of
+    /// a usual line can stay in registers.
+    #[inline(never)]
+    fn read_others<'a>(
+        mut self,
+        mut cursor: Cursor<'a>,
+        tables: &mut ChunkTables,
+    ) -> Option<(u64, ClientEvent, &'a [u8])> {
+        loop {
+            let name = cursor.text()?;
+            cursor.expect(b':')?;
+            self.read(name, &mut cursor, tables)?;
+            match cursor.next()? {
+                b',' => cursor.skip_blanks(),
+                b'}' => return self.finish(cursor),
+                _ => return None,
+            }
+        }
+    }
+
+    /// Ends the line after its closing brace, and returns the same as [`event`].
+    #[inline(always)]
+    fn finish(self, mut cursor: Cursor<'_>) -> Option<(u64, ClientEvent, &[u8])> {
+        cursor.end_line()?;
+        let event = ClientEvent {
+            time: self.time?,
+            process: self.process?,
+            key: self.key.unwrap_or(ValueId::NIL),
+            value: self.value.unwrap_or(ValueId::NIL),
+            event_type: self.event_type?,
+            function: self.function?,
+            node: self.node.unwrap_or(NONE),
+            error: self.error.unwrap_or(NONE),
+        };
+        Some((self.index?, event, cursor.rest))
     }
 
     /// Reads the value of the field with this name.
@@ -167,13 +194,7 @@ impl Fields {
             b"process" => set_once(&mut self.process, u32::try_from(cursor.integer()?).ok()?),
             b"type" => set_once(&mut self.event_type, cursor.event_type()?),
             b"f" => set_once(&mut self.function, named(&mut tables.functions, cursor.text()?)?),
-            b"key" => {
-                let key = cursor.value(tables, 0)?;
-                if key.is_structure() || key == ValueId::TRUE || key == ValueId::FALSE {
-                    return None;
-                }
-                set_once(&mut self.key, key)
-            }
+            b"key" => set_once(&mut self.key, cursor.key(tables)?),
             b"value" => set_once(&mut self.value, cursor.value(tables, DEPTH_MAX)?),
             b"node" => set_once(&mut self.node, named(&mut tables.nodes, cursor.text()?)?),
             b"error" => {
@@ -202,7 +223,7 @@ fn set_once<T>(field: &mut Option<T>, value: T) -> Option<()> {
 }
 
 /// Interns a name. Only a new one is checked for valid UTF-8.
-#[inline]
+#[inline(always)]
 fn named(names: &mut Names, name: &[u8]) -> Option<u8> {
     match names.known(name) {
         Some(id) => Some(id),
@@ -240,28 +261,6 @@ fn plain_bytes(text: &[u8]) -> usize {
         | (word ^ each(b'\\')).wrapping_sub(each(1))
         | word.wrapping_sub(each(b' '));
     (special & !word & each(0x80)).trailing_zeros() as usize / 8
-}
-
-/// Reads up to eight digits, all at once (Lemire 2018). Returns their value and their number.
-#[inline(always)]
-fn digits(text: &[u8]) -> (u64, usize) {
-    // The XOR turns the ASCII digits, and no other bytes, into 0 to 9.
-    let digits = word(text) ^ each(b'0');
-    // The highest bit of each byte that is above 9.
-    let others = (digits.wrapping_add(each(0x76)) | digits) & each(0x80);
-    let length = others.trailing_zeros() as usize / 8;
-
-    // The shift drops the bytes after the number, and pads it to eight digits with leading zeros.
-    let digits = digits.unbounded_shl(64 - 8 * length as u32);
-    // Neighbouring digits are combined into four numbers below 100. The multiplications weight
-    // these by 1,000,000, 10,000, 100 and 1, and add them up in the upper half.
-    let pairs = digits.wrapping_mul(10).wrapping_add(digits >> 8);
-    let first = pairs & 0x0000_00ff_0000_00ff;
-    let second = (pairs >> 16) & 0x0000_00ff_0000_00ff;
-    let sum = first
-        .wrapping_mul(100 + (1_000_000 << 32))
-        .wrapping_add(second.wrapping_mul(1 + (10_000 << 32)));
-    (sum >> 32, length)
 }
 
 /// The part of a line that is not parsed yet.
@@ -303,6 +302,14 @@ impl<'a> Cursor<'a> {
         }
         self.rest = rest;
         Some(())
+    }
+
+    /// Reads the name of a field with its punctuation and the blanks after it, if it comes next.
+    #[inline(always)]
+    fn name<const N: usize>(&mut self, text: &[u8; N]) -> bool {
+        let is_next = self.skip(text).is_some();
+        self.skip_blanks();
+        is_next
     }
 
     /// Reads the rest of a line that has only white space left, with its newline.
@@ -356,19 +363,15 @@ impl<'a> Cursor<'a> {
     /// the caller then finds no separator.
     #[inline(always)]
     fn integer(&mut self) -> Option<u64> {
-        const POWERS: [u64; 9] =
-            [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000];
-        let (mut number, mut length) = digits(self.rest);
-        let mut last = length;
-        while last == 8 {
-            let more;
-            (more, last) = digits(&self.rest[length..]);
-            number = number.checked_mul(POWERS[last])?.checked_add(more)?;
-            length += last;
+        let mut number = 0_u64;
+        let mut length = 0;
+        while let Some(digit @ b'0'..=b'9') = self.rest.get(length) {
+            number = number.wrapping_mul(10).wrapping_add(u64::from(digit - b'0'));
+            length += 1;
         }
 
         // JSON has no leading zeros.
-        if length == 0 || (self.rest[0] == b'0') & (length > 1) {
+        if !(1..=DIGITS_MAX).contains(&length) || (self.rest[0] == b'0') & (length > 1) {
             return None;
         }
         self.rest = &self.rest[length..];
@@ -383,14 +386,23 @@ impl<'a> Cursor<'a> {
         Some(value)
     }
 
+    /// Reads and interns a text, a number or `null`.
+    #[inline(always)]
+    fn key(&mut self, tables: &mut ChunkTables) -> Option<ValueId> {
+        let key = self.value(tables, 0)?;
+        if key == ValueId::TRUE || key == ValueId::FALSE { None } else { Some(key) }
+    }
+
     /// Reads and interns a value that has at most `depth` levels of lists and maps.
     #[inline(always)]
     fn value(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<ValueId> {
         match *self.rest.first()? {
             b'0'..=b'9' => {
                 let number = self.integer()?;
-                ValueId::integer(number)
-                    .or_else(|| Some(tables.values.integer(number.try_into().ok()?)))
+                match ValueId::integer(number) {
+                    Some(small) => Some(small),
+                    None => Some(tables.values.integer(number.try_into().ok()?)),
+                }
             }
             b'n' => self.literal(b"null", ValueId::NIL),
             _ => {
@@ -479,6 +491,9 @@ impl<'a> Cursor<'a> {
 /// Lists that are nested deeper are left to serde, which has a limit of its own.
 const DEPTH_MAX: u32 = 64;
 
+/// Longer integers may overflow, and are left to serde.
+const DIGITS_MAX: usize = u64::MAX.ilog10() as usize;
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -532,7 +547,10 @@ mod tests {
     fn usual_lines_are_parsed_like_serde() {
         let spaced = GOOD.replace(':', ": ").replace(',', ", ");
         let swapped = r#"{"value":null,"f":"read","type":"invoke","process":0,"time":1,"index":0}"#;
-        for line in [GOOD, &spaced, swapped] {
+        let ends_early = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"read"}"#;
+        let with_node = GOOD.replace(r#""ttl":5000000000,"#, "");
+        let spaced_data = GOOD.replace(r#""key":"#, r#""key": "#).replace(",\"val", ", \"val");
+        for line in [GOOD, &spaced, swapped, ends_early, &with_node, &spaced_data] {
             let (quick, strict) = both(line.as_bytes());
             assert!(quick.is_some() && quick == strict, "{line}");
         }
@@ -540,8 +558,8 @@ mod tests {
 
     #[test]
     fn integers_of_every_length_end_at_their_last_digit() {
-        let numbers = (0..20).map(|digits| 12_345_678_909_876_543_210 / 10_u64.pow(digits));
-        for number in numbers.chain([0, 10_000_000, 100_000_000, u64::MAX]) {
+        let numbers = (1..20).map(|digits| 12_345_678_909_876_543_210 / 10_u64.pow(digits));
+        for number in numbers.chain([0, 10_000_000, 100_000_000, 10_u64.pow(19) - 1]) {
             for after in ["", ",", "]", "e", "\u{e9}", ":00000000", "/9999999"] {
                 let text = format!("{number}{after}");
                 let mut cursor = Cursor { rest: text.as_bytes() };
@@ -578,6 +596,7 @@ mod tests {
             wrong("\"n2\"", "\"n\u{1}2\""),
             wrong("\"ok\"", "\"okay\""),
             wrong("\"time\":12", "\"time\":12,\"time\":13"),
+            wrong("\"key\":\"k1\"", "\"key\":\"k1\",\"key\":\"k2\""),
             wrong("true]", "true,]"),
             wrong("}", ""),
             wrong("}", "}}"),

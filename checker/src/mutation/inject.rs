@@ -16,7 +16,7 @@
 
 use std::collections::BTreeMap;
 
-use checker_base::history::{History, NEVER, OtherEnd, Outcome};
+use checker_base::history::{History, NEVER, Operation, OtherEnd, Outcome};
 use checker_base::models::Model;
 
 use super::anomaly::Anomaly;
@@ -47,11 +47,22 @@ pub(super) fn sites(witness: &Witness<'_>, model: Model, anomaly: Anomaly) -> Ve
     if anomaly == Anomaly::FailedWrite {
         return witness.failed_changes(fits).collect();
     }
-    let is_site = |position: &u32| {
-        let position = *position as usize;
-        witness.operation(position).outcome == Outcome::Ok && fits(&witness.request(position))
-    };
-    (0..witness.order.len() as u32).filter(is_site).collect()
+
+    // Only the steps of a transaction matter. For other operations, the first of a name decides.
+    let txn = witness.history.function("txn");
+    let mut by_function = [None; 256];
+    let mut sites = Vec::with_capacity(witness.order.len());
+    for position in 0..witness.order.len() {
+        let Operation { function, outcome, .. } = *witness.operation(position);
+        let known = &mut by_function[usize::from(function)];
+        if known.is_none() || Some(function) == txn {
+            *known = Some(fits(&witness.request(position)));
+        }
+        if outcome == Outcome::Ok && *known == Some(true) {
+            sites.push(position as u32);
+        }
+    }
+    sites
 }
 
 /// Injects an anomaly at one of its [`sites`]. Adds the replayed operations and the elements that

@@ -202,11 +202,11 @@ impl<'a> Witness<'a> {
         let mismatch = self.history.error("mismatch");
         self.places.iter().copied().filter(move |place| {
             let operation = &self.history.operations()[*place as usize];
+            if operation.outcome != Outcome::Fail || self.history.is_error(operation, mismatch) {
+                return false;
+            }
             let request = Request::of(self.history, operation);
-            operation.outcome == Outcome::Fail
-                && !self.history.is_error(operation, mismatch)
-                && request.is_change()
-                && fits(&request)
+            request.is_change() && fits(&request)
         })
     }
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::names::{canonical, has_steps};
-use crate::history::{History, Outcome, Shape, ValueId, View};
+use crate::history::{History, Outcome, Shape, ValueId};
 use crate::models::Model;
 use crate::models::lock::token_in;
 
@@ -37,8 +37,7 @@ impl Model {
     pub(crate) fn fits(self, history: &History) -> bool {
         let values = history.values();
         let is_map = |id| matches!(values.shape(id), Shape::Map(_));
-        let has_step =
-            |names: &[&str]| history.views().any(|view| has_step_named(history, view, names));
+        let has_step = |names: &[&str]| has_step_named(history, names);
         match self {
             Self::Register | Self::CasRegister => {
                 let has_changes = history.functions().any(|f| f != "read");
@@ -89,8 +88,7 @@ impl Model {
 fn of_transactions(history: &History) -> Option<Model> {
     let mut functions = history.functions().peekable();
     functions.peek()?;
-    let has_step =
-        |names: &[&str]| history.views().any(|view| has_step_named(history, view, names));
+    let has_step = |names: &[&str]| has_step_named(history, names);
     if !functions.all(|f| f != "txn" && has_steps(history, f)) {
         return None;
     }
@@ -115,12 +113,13 @@ fn responses<'a>(history: &'a History, f: &'a str) -> impl Iterator<Item = Value
     operations.filter(|o| o.outcome == Outcome::Ok).map(|o| o.value)
 }
 
-/// Whether a value is a list of steps, one of which has one of these names.
-fn has_step_named(history: &History, view: View<'_>, names: &[&str]) -> bool {
+/// Whether some value is a list of steps, one of which has one of these names.
+fn has_step_named(history: &History, names: &[&str]) -> bool {
     let values = history.values();
+    let has_lists = values.size() > 0;
     let name = |step: &ValueId| values.as_text(*values.list(*step)?.first()?);
-    let steps = values.list(view.id()).unwrap_or_default();
-    steps.iter().filter_map(name).any(|name| names.contains(&name))
+    let steps = history.views().flat_map(|view| values.list(view.id()).unwrap_or_default());
+    has_lists && steps.filter_map(name).any(|name| names.contains(&name))
 }
 
 #[cfg(test)]

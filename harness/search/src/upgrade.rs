@@ -60,8 +60,8 @@ pub(crate) fn search_line(mut line: Value) -> Value {
     line
 }
 
-/// Up to 29748b8e, a run with warnings was stored as a pass, and only `--deny-warnings` made it
-/// unknown. The warnings that are notes now never do.
+/// Up to 29748b8e, a run with warnings was stored as a pass, and is unknown today. The
+/// warnings that are notes now leave it a pass.
 fn count_warnings(run: &mut Object) {
     if field(run, "outcome") != "valid" {
         return;

@@ -21,7 +21,7 @@ use faultline_spec::yaml::Setting;
 use faultline_systems::load::load_with;
 use faultline_systems::raft::PlantedBug;
 
-use super::output::{DenyWarnings, OutputArguments};
+use super::output::OutputArguments;
 use super::playable::Fitting;
 use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
@@ -86,8 +86,6 @@ pub(super) struct CampaignArguments {
     trust: bool,
     #[command(flatten)]
     output: OutputArguments,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
 }
 
 /// Arguments that name accepted failures.

@@ -19,7 +19,7 @@ use faultline_spec::{map_file, objects};
 use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
 use super::model_arguments::ModelArguments;
-use super::output::{DenyWarnings, ReportOutput};
+use super::output::ReportOutput;
 use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a check.
@@ -44,8 +44,6 @@ pub(super) struct CheckArguments {
     report: Option<PathBuf>,
     #[command(flatten)]
     output: ReportOutput,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
     /// Check a history while it is being written, until the first violation, its end, or Ctrl-C
     /// (docs/histories.md#online-checking)
     #[arg(long)]

@@ -14,7 +14,7 @@ use faultline_results::stored::read_verdict;
 
 use super::detached::{await_exit, show_messages};
 use super::live::{default_run, end_cluster};
-use super::output::{DenyWarnings, ReportOutput};
+use super::output::ReportOutput;
 use super::{Exit, run_failed};
 
 /// Arguments of the end of a cluster.
@@ -27,8 +27,6 @@ pub(super) struct DownArguments {
     run: Option<PathBuf>,
     #[command(flatten)]
     output: ReportOutput,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
 }
 
 pub(super) fn down(DownArguments { run, output, .. }: &DownArguments) -> Exit {

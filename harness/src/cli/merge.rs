@@ -12,7 +12,7 @@ use faultline_search::nights::{Compared, Night, Nights};
 use faultline_search::search::{self, is_search};
 
 use super::campaign::{KnownArguments, SlowHostArguments, warn_of_unmatched};
-use super::output::{DenyWarnings, OutputArguments};
+use super::output::OutputArguments;
 use super::search::{show, summarize};
 use super::{Exit, run_failed, usage};
 
@@ -36,8 +36,6 @@ pub(super) struct MergeArguments {
     slow_host: SlowHostArguments,
     #[command(flatten)]
     output: OutputArguments,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
 }
 
 /// A file that cannot be read is an error. The reports are still written, so that they show what

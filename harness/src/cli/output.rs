@@ -37,13 +37,6 @@ pub(super) struct ReportOutput {
     full: bool,
 }
 
-/// A flag that existing pipelines pass. What it asked for is the default.
-#[derive(Clone, Copy, Debug, Default, Args)]
-pub(super) struct DenyWarnings {
-    #[arg(long, hide = true)]
-    deny_warnings: bool,
-}
-
 impl OutputArguments {
     /// Whether people read the output and want to know all.
     pub(super) fn is_verbose(self) -> bool {

@@ -31,7 +31,7 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::{DenyWarnings, ReportOutput};
+use super::output::ReportOutput;
 use super::playable::Fitting;
 use super::port_arguments::PortArguments;
 use super::refused::Refused;
@@ -98,8 +98,6 @@ pub(super) struct RunOptions {
     pub(super) out: PathBuf,
     #[command(flatten)]
     output: ReportOutput,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
     /// JUnit report of all runs [default: junit.xml in the directory of runs]
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,

@@ -29,7 +29,7 @@ use faultline_systems::system_file::file::SystemFile;
 use super::campaign::{KnownArguments, LabelArguments};
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
 use super::links::adapt_links;
-use super::output::{DenyWarnings, OutputArguments};
+use super::output::OutputArguments;
 use super::run::fresh_seed;
 use super::signals::interrupt_in_background;
 use super::{Exit, run_failed, usage, usage_in_lines};
@@ -75,8 +75,6 @@ pub(super) struct SearchArguments {
     node_bin: Option<PathBuf>,
     #[command(flatten)]
     output: OutputArguments,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
     #[command(flatten)]
     assumed: AssumedMissing,
 }

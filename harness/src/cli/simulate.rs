@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::{DenyWarnings, ReportOutput};
+use super::output::ReportOutput;
 use super::run::{check_out, fresh_seed, load};
 use super::{Exit, run_failed, usage};
 
@@ -49,8 +49,6 @@ pub(super) struct SimulateArguments {
     out: PathBuf,
     #[command(flatten)]
     output: ReportOutput,
-    #[command(flatten)]
-    _deny_warnings: DenyWarnings,
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,

@@ -30,6 +30,11 @@ fn workloads() {
 }
 
 #[test]
+fn flag_that_would_do_nothing_is_unknown() {
+    check(&Place::new(), &["check", "runs/latest", "--deny-warnings"], 2, &["unexpected argument"]);
+}
+
+#[test]
 fn every_command_lists_its_exit_codes() {
     let place = Place::new();
     for command in ["run", "check", "convert", "verify", "node"] {

@@ -139,7 +139,7 @@ fn warning_makes_a_run_unknown_for_every_command_and_report() {
     check(&place, &["merge", "campaign", "--out=all"], 3, &[WARNING]);
     assert!(place.read("all/junit.xml").contains("<error"));
     let allowed = "--set=expect.allow_warnings=[no-write-before-faults]";
-    check(&place, &["simulate", "w.yaml", "--seed=1", "--deny-warnings", allowed], 0, &[WARNING]);
+    check(&place, &["simulate", "w.yaml", "--seed=1", allowed], 0, &[WARNING]);
     check(
         &place,
         &["simulate", "w.yaml", "--set=expect.allow_warnings=[lowrate]"],

@@ -85,6 +85,10 @@ impl Section {
         self.map.get(key)
     }
 
+    pub(crate) fn set(&mut self, key: &str, value: Value) {
+        self.map.insert(key.into(), value);
+    }
+
     pub(crate) fn entries(self) -> impl Iterator<Item = (String, Value)> {
         self.map.into_iter().map(|(key, value)| (key.as_str().unwrap_or_default().into(), value))
     }

@@ -82,6 +82,11 @@ pub fn check_reference(reference: &str) -> Result<(), String> {
     Reference::parse(reference).map(drop)
 }
 
+/// Whether two texts name one image, as `etcd` and `docker.io/library/etcd:latest` do.
+pub fn is_same_name(one: &str, other: &str) -> bool {
+    reference::Name::same(one, other)
+}
+
 /// Returns the archive or directory that a reference names, if it is local.
 pub fn local_path(reference: &str) -> Option<PathBuf> {
     let Ok(Reference::Local(_, path, _)) = Reference::parse(reference) else { return None };

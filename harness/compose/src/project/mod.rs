@@ -1,5 +1,6 @@
 //! Loads a Compose project as `docker compose config` does, and reads its enabled services.
 
+mod builds;
 mod files;
 mod merge;
 mod normalize;
@@ -9,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
+use self::builds::Builds;
 use self::normalize::Base;
 use crate::budget::Budget;
 use crate::document;
@@ -64,9 +66,12 @@ impl Project {
 
     fn read(&mut self, mut file: Section, variables: &Variables<'_>) -> Result<()> {
         file.take("name");
-        let services = self.enabled(file.section("services")?, variables)?;
+        let services = file.section("services")?;
+        let builds = Builds::of(&services, &self.name);
+        let services = self.enabled(services, variables)?;
         let definitions = Definitions::read(&mut file, &self.name, variables, &mut self.ignored)?;
-        for (name, keys) in services {
+        for (name, mut keys) in services {
+            builds.share_with(&mut keys);
             let service = Service::read(&name, keys, &definitions);
             self.services.push(service.with_context(|| format!("service `{name}`"))?);
         }

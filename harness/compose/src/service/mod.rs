@@ -191,7 +191,7 @@ impl Service {
         let policy = keys.text("pull_policy")?;
         self.image = match keys.text("image")?.filter(|image| !image.is_empty()) {
             Some(image) => image,
-            None if self.build.is_some() => format!("{project}-{}", self.name).to_lowercase(),
+            None if self.build.is_some() => default_image(project, &self.name),
             None => bail!("`image` is missing or empty, and there is no `build`"),
         };
         let note = match (policy.as_deref(), &self.build) {
@@ -301,6 +301,11 @@ impl Service {
         self.replicas = count;
         Ok(())
     }
+}
+
+/// Returns the name that Compose gives the image of a service with `build` and without `image`.
+pub(crate) fn default_image(project: &str, service: &str) -> String {
+    format!("{project}-{service}").to_lowercase()
 }
 
 /// A file that is listed again keeps its first position, with its last options.

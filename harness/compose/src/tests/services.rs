@@ -22,6 +22,27 @@ fn local_images_come_from_the_daemon() {
 }
 
 #[test]
+fn image_that_one_service_builds_is_local_for_all() {
+    for (builder, user, image, roles) in [
+        ("image: db, build: .", "image: db", "docker-daemon:db", 1),
+        ("image: 'db:latest', build: .", "image: db", "docker-daemon:db:latest", 1),
+        ("image: db, build: .", "image: 'docker.io/library/db:latest'", "docker-daemon:db", 1),
+        ("image: db, build: .", "image: db, pull_policy: never", "docker-daemon:db", 1),
+        ("image: db, build: ., profiles: [build]", "image: db", "docker-daemon:db", 1),
+        ("build: .", "image: 'shop-a2:latest'", "docker-daemon:shop-a2", 1),
+        ("image: db, build: { tags: ['db:dev'] }", "image: 'db:dev'", "docker-daemon:db", 1),
+        ("image: db, build: .", "image: 'db:1'", "db:1", 2),
+        ("image: db, build: .", "image: db, pull_policy: always", "db", 2),
+        ("image: db, build: ., pull_policy: always", "image: db", "db", 2),
+    ] {
+        let compose = format!("services: {{ a1: {{ {user} }}, a2: {{ {builder} }} }}");
+        let result = converted(&compose);
+        assert_eq!(result.node("a1")["image"], image, "{compose}");
+        assert_eq!(result.roles().as_object().unwrap().len(), roles, "{compose}");
+    }
+}
+
+#[test]
 fn entrypoint_and_command_become_program_and_arguments() {
     for (keys, program, arguments) in [
         (r#"command: a 'b c' "d\"" e\ f#g"#, None, json!(["a", "b c", "d\"", "e f#g"])),

@@ -15,9 +15,9 @@ use faultline_spec::workload::{Guarantee, Workload, allow_short_forms, allow_sho
 use faultline_spec::yaml::{allow_draws, schema_of};
 use faultline_systems::system_file::file::SystemFile;
 use schemars::generate::SchemaSettings;
-use schemars::transform::RecursiveTransform;
+use schemars::transform::{RecursiveTransform, Transform};
 use schemars::{JsonSchema, Schema};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Arguments of a schema.
 #[derive(Debug, Args)]
@@ -49,6 +49,25 @@ pub(super) fn schema(arguments: &SchemaArguments) -> ExitCode {
 }
 
 fn of(file: File) -> Value {
+    let mut schema = Schema::try_from(generated(file)).expect("a schema is an object");
+    RecursiveTransform(make_portable).transform(&mut schema);
+    schema.to_value()
+}
+
+/// Removes what strict validators such as Ajv refuse or warn of: formats, which here only name
+/// types of Rust, and lists of several types other than `null`.
+fn make_portable(schema: &mut Schema) {
+    schema.remove("format");
+    if let Some(Value::Array(types)) = schema.get("type")
+        && types.iter().filter(|name| *name != "null").count() > 1
+    {
+        let alternatives = types.iter().map(|name| json!({ "type": name })).collect();
+        schema.remove("type");
+        schema.insert("anyOf".into(), alternatives);
+    }
+}
+
+fn generated(file: File) -> Value {
     match file {
         File::Workload => {
             let mut schema = schema_of::<Workload>();
@@ -105,6 +124,14 @@ mod tests {
             let name = file.to_possible_value().unwrap();
             let path = format!("docs/schema/{}.json", name.get_name());
             assert_current(&path, &format!("{:#}\n", of(*file)));
+        }
+    }
+
+    #[test]
+    fn schemas_have_no_format_that_a_validator_may_not_know() {
+        for file in File::value_variants() {
+            // A property of this name has a schema, and no string.
+            assert!(!of(*file).to_string().contains(r#""format":""#), "{file:?}");
         }
     }
 

@@ -76,7 +76,7 @@ impl<'de> Deserialize<'de> for Lasts {
 schema!(Lasts, |_| json_schema!({
     "title": "duration or `ever`",
     "type": "string",
-    "pattern": "^([0-9]+(ms|s|m)|ever)$"
+    "pattern": format!("^({}|ever)$", units::duration_pattern())
 }));
 
 /// How many of its faults a step injects.

@@ -15,6 +15,10 @@ const DURATION_MAX: Duration = Duration::from_secs(31 * 24 * 60 * 60);
 /// The units of durations in milliseconds, largest first.
 const UNITS: [(&str, u64); 3] = [("m", 60_000), ("s", 1_000), ("ms", 1)];
 
+/// The names of all units that `humantime` reads, as a regular expression.
+const UNIT_NAMES: &str = "nanos|millis|(n|u|m)s(ec)?|µs|s(ec(ond)?s?)?|m(in(ute)?s?)?|h((ou)?rs?)?|\
+                          d(ays?)?|w((ee)?ks?)?|months?|y((ea)?rs?)?";
+
 /// Parses a duration: `500ms`, `1.5s`, `2 min` or `1h`.
 fn parse_duration(text: &str) -> Result<Duration, String> {
     if decimal(text).is_some() {
@@ -30,6 +34,21 @@ fn parse_duration(text: &str) -> Result<Duration, String> {
         Err(humantime::DurationError::NumberOverflow) => Err(too_long()),
         Err(_) => Err(format!("`{text}` is not a duration; write 500ms, 1.5s or 2m")),
     }
+}
+
+/// Returns the regular expression of a duration in every schema, without anchors. It is the syntax
+/// of [`parse_duration`], whose limits on the value no pattern can express.
+pub(crate) fn duration_pattern() -> String {
+    // The patterns of JSON Schema have no flag that ignores case.
+    let mut units = String::new();
+    for sign in UNIT_NAMES.chars() {
+        if sign.is_ascii_alphabetic() {
+            units.extend(['[', sign, sign.to_ascii_uppercase(), ']']);
+        } else {
+            units.push(sign);
+        }
+    }
+    format!(r"\s*([0-9][0-9\s]*(\.\s*[0-9][0-9\s]*)?({units})\s*)+")
 }
 
 /// Formats a duration so that it parses to the same value: `40ms`, `2s`, `1m`. Fractions of a
@@ -121,7 +140,7 @@ fn decimal(text: &str) -> Option<f64> {
 macro_rules! unit {
     (
         $(#[$doc:meta])*
-        $name:ident: $type:ty, $title:literal, $pattern:literal, $parse:expr, $write:expr
+        $name:ident: $type:ty, $title:literal, $pattern:expr, $parse:expr, $write:expr
     ) => {
         $(#[$doc])*
         pub struct $name;
@@ -152,7 +171,7 @@ unit!(
     /// A duration.
     DurationText: Duration,
     "duration",
-    "^[0-9][0-9. ]*[A-Za-z][0-9. A-Za-z]*$",
+    format!("^{}$", duration_pattern()),
     parse_duration,
     duration_words
 );
@@ -160,7 +179,7 @@ unit!(
     /// An optional duration (with `#[serde(default)]`).
     SomeDurationText: Option<Duration>,
     "duration",
-    "^[0-9][0-9. ]*[A-Za-z][0-9. A-Za-z]*$",
+    format!("^{}$", duration_pattern()),
     |text: &str| parse_duration(text).map(Some),
     |value: Option<Duration>| duration_words(value.unwrap_or_default())
 );
@@ -276,7 +295,7 @@ impl<'de> Deserialize<'de> for Window {
 schema!(Window, |_| json_schema!({
     "title": "range of times",
     "type": "string",
-    "pattern": "^[0-9].*[.][.].+$"
+    "pattern": format!(r"^{0}\.\.{0}$", duration_pattern())
 }));
 
 fn parse_window(text: &str) -> Result<Window, String> {
@@ -297,7 +316,12 @@ pub struct Share(#[serde(with = "ShareText")] pub f64);
 
 #[cfg(test)]
 mod tests {
+    use serde::de::DeserializeOwned;
+
     use super::*;
+    use crate::workload::Lasts;
+    use crate::workload::fault::Amount;
+    use crate::yaml::schema_of;
 
     #[test]
     fn durations_parse_and_format_to_the_same_text() {
@@ -336,6 +360,50 @@ mod tests {
             let error = parse_duration(text).unwrap_err();
             assert!(error.contains(reason), "{text}: {error}");
         }
+    }
+
+    /// Asserts that the schema of a type accepts the texts that its reader does.
+    fn assert_schema_agrees<T: JsonSchema + DeserializeOwned>(texts: &[String]) {
+        let schema = schema_of::<T>();
+        let pattern = schema.get("pattern").unwrap_or(&schema["anyOf"][0]["pattern"]);
+        let pattern = regex::Regex::new(pattern.as_str().unwrap()).unwrap();
+        for text in texts {
+            let is_read = serde_json::from_value::<T>(text.as_str().into()).is_ok();
+            assert_eq!(pattern.is_match(text), is_read, "`{text}` as {}", T::schema_name());
+        }
+    }
+
+    #[test]
+    fn schemas_accept_the_durations_that_are_read() {
+        let units = "nanos nsec ns usec us µs millis msec ms seconds second secs sec s minutes \
+                     minute mins min m hours hour hrs hr h days day d weeks week wks wk w months \
+                     month years year yrs yr y";
+        let mut durations = Vec::new();
+        for unit in units.split(' ') {
+            let near = (0..=unit.len()).filter_map(|length| unit.get(..length));
+            durations.extend(near.map(|unit| format!("0{unit}")));
+            durations.extend([format!("0 {}", unit.to_ascii_uppercase()), format!("0{unit}s")]);
+        }
+        // Every sequence of five of these.
+        let parts = ["", "1", ".", " ", "s", "M", "x", "1.5s"];
+        for number in 0..parts.len().pow(5) {
+            let part = |place| parts[number / parts.len().pow(place) % parts.len()];
+            durations.push(String::from_iter((0..5).map(part)));
+        }
+        // A pattern knows nothing of the limits on the value.
+        durations.retain(|text| !parse_duration(text).is_err_and(|why| why.contains("whole")));
+        durations.retain(|text| !parse_duration(text).is_err_and(|why| why.contains("longer")));
+        durations.extend(["1h", "1m30s", "ever", "never", "-1s", "+1s", "1,5s"].map(String::from));
+
+        assert_schema_agrees::<Time>(&durations);
+        assert_schema_agrees::<Lasts>(&durations);
+        durations.retain(|text| !text.contains(".."));
+        assert_schema_agrees::<Amount>(&durations);
+        let ranges = ["1.5s..1m30s", "1s .. 1h", "1s..2", "1..2s", "1s..", "1s..2x", "1s..2s..3s"];
+        let ranges = ranges.map(String::from);
+        assert_schema_agrees::<Window>(&ranges);
+        assert_schema_agrees::<Amount>(&ranges);
+        assert_schema_agrees::<Amount>(&["-1h..+1.5h", "-0..0", "--1s"].map(String::from));
     }
 
     #[test]

@@ -155,11 +155,11 @@ pub struct Amount {
     pub most: i64,
 }
 
-schema!(Amount, |_| json_schema!({
-    "title": "signed duration",
-    "type": "string",
-    "pattern": "^[+-]?[0-9]+[0-9. A-Za-z]*[A-Za-z]( *\\.\\. *[+-]?[0-9]+[0-9. A-Za-z]*[A-Za-z])?$"
-}));
+schema!(Amount, |_| {
+    let offset = format!(r"\s*[+-]?({}|0\s*)", units::duration_pattern());
+    let text = json_schema!({ "type": "string", "pattern": format!(r"^{offset}(\.\.{offset})?$") });
+    json_schema!({ "title": "signed duration", "anyOf": [text, { "const": 0 }] })
+});
 
 /// The units of amounts in milliseconds, largest first.
 const UNITS: [(&str, i64); 5] =

@@ -90,7 +90,7 @@ impl Pattern {
     }
 }
 
-schema!(Pattern, |_| json_schema!({ "type": "string", "format": "regex" }));
+schema!(Pattern, |_| json_schema!({ "type": "string" }));
 
 impl<'de> Deserialize<'de> for Pattern {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

@@ -26,12 +26,13 @@ pub(super) struct DiffArguments {
 }
 
 const EXIT_CODES: &str = "Exit codes: 0 no regression, 1 a new violation or a regression beyond \
-    the tolerance, 2 bad usage, 3 too few runs to tell";
+    the tolerance, 2 bad usage or no runs in common, 3 too few runs to tell";
 
 pub(super) fn diff(arguments: &DiffArguments) -> Exit {
     let base = Results::read(&arguments.base).map_err(usage)?;
     let new = Results::read(&arguments.new).map_err(usage)?;
     let found = Difference::between(&base, &new, f64::from(arguments.tolerance) / 100.0);
+    let found = found.map_err(usage)?;
     if !arguments.output.json(&found) {
         out!("{}", difference(&found, &Screen::of(&std::io::stdout())));
     }

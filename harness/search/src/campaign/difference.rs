@@ -1,13 +1,14 @@
 //! Compares the campaigns of two versions of a system, run by run.
 //!
-//! Runs of the same workload, seed and settings form a pair. For each metric we look at the ratio
-//! of new to old in every pair, and at the interval that contains the median ratio with 95 %
-//! confidence. The interval follows from the order of the ratios alone, so it holds whatever their
-//! distribution is.
+//! Runs of the same workload, seed and settings form a pair, whatever their program or version. For
+//! each metric we look at the ratio of new to old in every pair, and at the interval that contains
+//! the median ratio with 95 % confidence. The interval follows from the order of the ratios alone,
+//! so it holds whatever their distribution is.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use anyhow::ensure;
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
@@ -19,11 +20,13 @@ use crate::known::stands_for;
 const MISS_CHANCE: f64 = 0.05;
 /// The metric of which more is better.
 const OPERATIONS: &str = "succeeded_operations";
+/// The keys of a workload that choose a version.
+const VERSION_KEYS: [&str; 2] = ["system.version", "system.versions"];
 
 /// What changed from one version to the next.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Difference {
-    /// The number of runs that both campaigns have.
+    /// The number of runs that passed in both campaigns.
     pub pairs: usize,
     /// Violations that only the new version has, with the number of runs.
     pub new: BTreeMap<String, usize>,
@@ -60,22 +63,26 @@ pub enum Change {
 }
 
 impl Difference {
-    /// Compares two campaigns. A metric may get worse by the fraction `tolerance`.
-    pub fn between(base: &Results, new: &Results, tolerance: f64) -> Self {
-        let old_runs = by_input(base);
-        let new_runs = by_input(new);
-        let pairs: Vec<_> = new_runs
-            .iter()
-            .filter_map(|(input, after)| Some((*old_runs.get(input)?, *after)))
-            .collect();
+    /// Compares two campaigns. A metric may get worse by the fraction `tolerance`. Fails if they
+    /// have no run in common, because more seeds would not help then.
+    pub fn between(base: &Results, new: &Results, tolerance: f64) -> anyhow::Result<Self> {
+        let mut pairs = pairs(base, new);
+        ensure!(
+            !pairs.is_empty(),
+            "no runs pair: the old campaign has {}, and the new one {}. Run both with the same \
+             workload paths, seeds and `--set`, and with one `--node-bin` or `system.version` each",
+            example(base),
+            example(new)
+        );
+        pairs.retain(|(old, new)| [old.outcome, new.outcome] == [RunOutcome::Valid; 2]);
         let before = violations(base);
         let after = violations(new);
-        Self {
+        Ok(Self {
             pairs: pairs.len(),
             new: missing_in(&after, &before),
             gone: missing_in(&before, &after),
             effects: effects(&pairs, tolerance),
-        }
+        })
     }
 
     /// Returns the verdict of the gate.
@@ -91,17 +98,54 @@ impl Difference {
     }
 }
 
-/// What two runs must have in common to be compared.
-type Input<'a> = (&'a Path, u64, &'a [String]);
+/// What two runs must have in common to be compared: workload, seed and settings.
+type Input<'a> = (&'a Path, u64, BTreeSet<&'a str>);
 
-/// Returns the runs that passed, by their inputs.
-fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
-    let runs = results.runs().into_iter().filter(|record| record.outcome == RunOutcome::Valid);
-    runs.map(|record| {
+/// Returns each old run with the new one of the same input.
+fn pairs<'a>(base: &'a Results, new: &'a Results) -> Vec<(&'a Record, &'a Record)> {
+    let old_runs = by_input(base);
+    let mut pairs = Vec::new();
+    for (input, new_runs) in by_input(new) {
+        let Some(old_runs) = old_runs.get(&input) else { continue };
+        if let ([old], [new]) = (&old_runs[..], &new_runs[..]) {
+            pairs.push((*old, *new));
+            continue;
+        }
+        // A campaign tries several programs or versions, so only their names say which correspond.
+        for new in new_runs {
+            pairs.extend(old_runs.iter().rfind(|old| names_same(old, new)).map(|old| (*old, new)));
+        }
+    }
+    pairs
+}
+
+fn by_input(results: &Results) -> BTreeMap<Input<'_>, Vec<&Record>> {
+    let mut runs = BTreeMap::<_, Vec<_>>::new();
+    for record in results.runs() {
         let plan = &record.plan;
-        ((plan.workload.as_path(), plan.seed, plan.variant.settings.as_slice()), record)
-    })
-    .collect()
+        let settings = plan.variant.settings.iter().map(String::as_str);
+        let settings = settings.filter(|setting| !chooses_version(setting)).collect();
+        runs.entry((plan.workload.as_path(), plan.seed, settings)).or_default().push(record);
+    }
+    runs
+}
+
+fn chooses_version(setting: &str) -> bool {
+    let mut rests = VERSION_KEYS.iter().filter_map(|key| setting.strip_prefix(key));
+    rests.any(|rest| rest.starts_with(['=', '.']))
+}
+
+fn names_same(old: &Record, new: &Record) -> bool {
+    let (old, new) = (&old.plan.variant, &new.plan.variant);
+    (&old.program, &old.settings, &old.plant) == (&new.program, &new.settings, &new.plant)
+}
+
+/// Describes the first run of a campaign.
+fn example(results: &Results) -> String {
+    match results.runs().first() {
+        Some(record) => format!("`{}`", record.plan.command()),
+        None => "no run".into(),
+    }
 }
 
 /// Counts the runs of each violation.
@@ -202,7 +246,8 @@ mod tests {
         let change = |factor: u64, count: usize| {
             let new = base.map(|gap| gap * factor / 100);
             let difference =
-                Difference::between(&campaign(&base[..count]), &campaign(&new[..count]), 0.25);
+                Difference::between(&campaign(&base[..count]), &campaign(&new[..count]), 0.25)
+                    .unwrap();
             (difference.effects[0].change, difference.exit_code())
         };
         assert_eq!(change(100, 10), (Change::Tolerated, ExitCode::Valid));
@@ -211,10 +256,38 @@ mod tests {
         assert_eq!(change(150, 4), (Change::Unclear, ExitCode::Undecided));
     }
 
+    /// A campaign with a run for each of these lists of settings.
+    fn with_settings(seed: u64, sets: &[&str]) -> Results {
+        results(sets.iter().map(|set| {
+            let mut run = record(seed, RunOutcome::Valid, &[]);
+            run.plan.variant.settings = set.split_whitespace().map(String::from).collect();
+            run
+        }))
+    }
+
+    #[test]
+    fn runs_pair_across_versions_but_not_across_other_settings_or_seeds() {
+        let (one, two, three) = ("system.version=1", "system.version=2", "system.version=3");
+        for (old, new, expected) in [
+            (&[one][..], &[two][..], Some(1)),
+            (&[""], &[two], Some(1)),
+            (&["system.version=1 duration=1s"], &["duration=1s system.versions.n1=2"], Some(1)),
+            (&[one, two], &[one, two], Some(2)),
+            (&[one, two], &[three], None),
+            (&["duration=1s"], &["duration=2s"], None),
+            (&[], &[one], None),
+        ] {
+            let found = Difference::between(&with_settings(1, old), &with_settings(1, new), 0.25);
+            assert_eq!(found.ok().map(|it| it.pairs), expected, "{old:?} and {new:?}");
+        }
+        let error = Difference::between(&with_settings(1, &[one]), &with_settings(2, &[one]), 0.25);
+        assert!(error.unwrap_err().to_string().contains("--seed=2"));
+    }
+
     #[test]
     fn new_violation_fails_the_gate_and_an_old_one_does_not() {
         let with = |violation: &str| results([record(1, RunOutcome::Violation, &[violation])]);
-        let gate = |new| Difference::between(&with("bank: total"), &with(new), 0.25);
+        let gate = |new| Difference::between(&with("bank: total"), &with(new), 0.25).unwrap();
         assert_eq!(gate("bank: total").new.len(), 0);
         let changed = gate("linearizable: stale read");
         assert_eq!((changed.new.len(), changed.gone.len()), (1, 1));
@@ -222,8 +295,9 @@ mod tests {
         assert_eq!(gate("bank: total").exit_code(), ExitCode::Undecided, "no pair passed");
         let exit = "nodes-alive: … terminated unexpectedly";
         let [segv, abort] = ["SIGSEGV", "SIGABRT"].map(|signal| format!("{exit} with {signal}"));
-        let new =
-            |old: &str, new: &str| Difference::between(&with(old), &with(new), 0.25).new.len();
+        let new = |old: &str, new: &str| {
+            Difference::between(&with(old), &with(new), 0.25).unwrap().new.len()
+        };
         assert_eq!([new(exit, &segv), new(&abort, &segv)], [0, 1]);
         assert_eq!(new("node-logs: `BUG`", "node-logs: `BUG` and reports KeyError"), 1);
     }

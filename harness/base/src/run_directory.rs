@@ -46,7 +46,7 @@ pub struct RunInfo {
     pub started: String,
     /// The host: `os`, `cpus`.
     pub host: BTreeMap<String, Value>,
-    /// The binary under test: `path`, `sha256`.
+    /// The binary under test: `path`, `sha256`, and `flag` if `--node-bin` has named it.
     pub node_binary: BTreeMap<String, String>,
     /// The `path` and `sha256` for each node that has a binary of its own.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -8,11 +8,12 @@ use clap::Args;
 use faultline_base::console::out;
 use faultline_base::run_directory::write_json;
 use faultline_results::reference::Group;
-use faultline_search::audit::{Audit, AuditList, markdown, summary};
+use faultline_search::audit::{Audit, AuditList, Series, markdown, summary};
 use faultline_search::campaign::seeds;
 use faultline_search::detection::{Conditions, Detection, Kind};
 use faultline_search::runner::Runner;
 use faultline_spec::yaml::{self, Setting};
+use faultline_systems::load::load_with;
 use serde::Serialize;
 
 use super::signals::interrupt_in_background;
@@ -79,8 +80,9 @@ impl AuditArguments {
         let generic = self.generic(&list)?;
         let inputs = inputs(&list, &generic)?;
         list.restrict(&self.bugs).map_err(usage)?;
-        self.ask_doctor(&list, &generic)?;
         let series = list.series(self.kind, &generic, &self.seeds);
+        self.check_variants(&series)?;
+        self.ask_doctor(&list, &generic)?;
         let mut audit = Audit::open(&self.out, &inputs).map_err(usage)?;
         // Replace any older verdict now, so that it does not remain if the audit is killed.
         store(&self.out, &audit.detection(&series, Conditions::now(&generic)), false)?;
@@ -93,6 +95,18 @@ impl AuditArguments {
         show(&detection, list.is_of_reference_node());
         result.map_err(run_failed)?;
         store(&self.out, &detection, !stop.is_cancelled())
+    }
+
+    /// Fails unless each program and planted bug takes effect on the workloads that it runs with.
+    fn check_variants(&self, series: &[Series]) -> Result<(), ExitCode> {
+        let seed = *self.seeds.start();
+        for plan in series.iter().flat_map(|it| &it.plans).filter(|plan| plan.seed == seed) {
+            let settings: Result<Vec<_>, _> =
+                plan.variant.settings.iter().map(|it| Setting::parse(it)).collect();
+            let workload = load_with(&plan.workload, &settings.map_err(usage)?, Some(seed));
+            plan.variant.check(&workload.map_err(diagnosed)?).map_err(usage)?;
+        }
+        Ok(())
     }
 
     /// Fails if this machine cannot run the workloads. Asks for confirmation if they inject faults

@@ -13,6 +13,7 @@ use faultline_base::console::{err, out};
 use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{self, secrets};
+use faultline_os::processes::Programs;
 use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, bundled_run, refuse_links};
 use faultline_search::search::Finding;
 use faultline_search::shrink::{
@@ -56,7 +57,7 @@ pub(super) struct BundleArguments {
     #[arg(long)]
     keep_passwords: bool,
     /// Time limit for shrinking
-    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = humantime::parse_duration, conflicts_with = "no_shrink")]
     time: Duration,
     /// The check whose violation to report [default: the first one in the report]
     #[arg(long, value_name = "CHECK")]
@@ -99,8 +100,15 @@ pub(super) fn of_finding(run: &Path, finding: &Finding, file: &Path) -> anyhow::
     refuse_links(&stored_run.dir)?;
     let violations = [kind_of(&finding.fingerprint)].into();
     let measured = Some(finding.reproduced).filter(|rate| rate.runs > 0);
-    let request =
-        Request { arguments: &arguments, stored_run, violations, may_run: false, measured };
+    let programs = Programs::recorded(&stored_run.info);
+    let request = Request {
+        arguments: &arguments,
+        stored_run,
+        programs,
+        violations,
+        may_run: false,
+        measured,
+    };
     request.write(|_, _, _| {}).map(drop)
 }
 
@@ -108,6 +116,7 @@ pub(super) fn of_finding(run: &Path, finding: &Finding, file: &Path) -> anyhow::
 struct Request<'a> {
     arguments: &'a BundleArguments,
     stored_run: StoredRun,
+    programs: Programs,
     violations: BTreeSet<String>,
     /// Whether programs may be started.
     may_run: bool,
@@ -157,7 +166,12 @@ impl<'a> Request<'a> {
             err!("faultline: not running anything: {}", sanitize::line(&format!("{error:#}")));
         }
         let may_run = is_trusted && arguments.tries > 0 && !is_existing_cluster && secrets.is_ok();
-        Ok(Self { arguments, stored_run, violations, may_run, measured: None })
+        let programs = if may_run {
+            arguments.binaries.for_replay(&stored_run)?
+        } else {
+            arguments.binaries.for_description(&stored_run)?
+        };
+        Ok(Self { arguments, stored_run, programs, violations, may_run, measured: None })
     }
 
     /// Writes the bundle, and passes it to `written`.
@@ -183,9 +197,9 @@ impl<'a> Request<'a> {
 
         let system =
             system.map(|file| self.add_system(&mut bundle, file, place.path())).transpose()?;
-        let binaries = if self.may_run { Some(&self.arguments.binaries) } else { None };
+        let programs = self.programs.clone();
         let violations = self.violations.clone();
-        let failure = match failure::read(&self.stored_run, violations, system.as_deref(), binaries)
+        let failure = match failure::read(&self.stored_run, violations, system.as_deref(), programs)
         {
             Ok(failure) => failure,
             Err(error) => return Ok(usage(error)),

@@ -72,10 +72,10 @@ pub(super) struct CampaignArguments {
     /// repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
-    /// Plant this bug in every node (docs/node.md)
+    /// Plant this bug in every reference node (docs/node.md)
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
-    /// Binary to run on the nodes (docs/node.md)
+    /// Binary that replaces the program of the nodes (docs/ci.md#compare-two-versions)
     #[arg(long, value_name = "PATH")]
     node_bin: Option<PathBuf>,
     /// Use deterministic simulation instead of real nodes (docs/node.md)
@@ -261,6 +261,7 @@ impl CampaignArguments {
             for program in &programs {
                 for ((file, workload), settings) in workloads.iter().zip(&settings) {
                     let variant = self.variant(settings, program.clone());
+                    variant.check(workload).map_err(usage)?;
                     let case = Case::of_build(file, workload, variant, &mut inventory);
                     cases.push(case.map_err(usage)?);
                 }
@@ -276,7 +277,7 @@ impl CampaignArguments {
         Ok((CampaignPlan { cases, first_seed, last_seed, origin: Some(origin) }, jobs))
     }
 
-    /// Returns the node binaries. None is the reference node.
+    /// Returns the node binaries. None is the program of the system.
     fn programs(&self, file: &CampaignFile) -> Result<Vec<Option<PathBuf>>, String> {
         let programs = match &self.node_bin {
             None if !file.programs.is_empty() => file.programs.iter().cloned().map(Some).collect(),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_os::processes::Programs;
 use faultline_spec::workload::{Fault, SystemSection, Workload, duration_words};
 use faultline_spec::yaml::Setting;
 use faultline_systems::load::{self, Draft};
@@ -12,7 +13,6 @@ use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
 use serde_yaml::Value;
 
-use super::binaries::BinaryArguments;
 use super::check::{LimitArguments, duration};
 use super::command::{quoted, workload_flags};
 use super::doctor::unavailable_faults;
@@ -89,9 +89,9 @@ impl ClusterArguments {
         &self,
         workload: Workload,
         command: &'a dyn Fn(&Path, &Workload, u64) -> String,
-    ) -> Result<Request<'a>, ExitCode> {
-        Ok(Request {
-            programs: BinaryArguments::default().programs([&workload]).map_err(usage)?,
+    ) -> Request<'a> {
+        Request {
+            programs: Programs::none(),
             workloads: vec![(NAME.into(), workload)],
             plant: None,
             mutant: None,
@@ -99,7 +99,7 @@ impl ClusterArguments {
             trust: self.trust,
             campaign_hash: None,
             command,
-        })
+        }
     }
 
     /// Returns the arguments that start the same cluster again.

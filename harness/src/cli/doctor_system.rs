@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use checker::verdict::ExitCode;
 use faultline_base::console::{counted, err, out};
 use faultline_base::sanitize;
+use faultline_os::processes::Programs;
 use faultline_run::cluster::StartError;
 use faultline_run::{Checkup, Diagnosis, Held, Options};
 use faultline_spec::workload::Workload;
@@ -19,14 +20,13 @@ use tokio_util::sync::CancellationToken;
 
 use self::loader::{Loader, needs_system_file};
 use self::trials::{Failure, Trials};
-use super::binaries::BinaryArguments;
+use super::Exit;
 use super::check::LimitArguments;
 use super::command::quoted;
 use super::doctor::DoctorArguments;
 use super::links::explain_shared_network;
 use super::run::{Request, RunOptions, check_out, explain_start_failure, hold, runtime};
 use super::signals::interrupt_on_signals;
-use super::{Exit, usage};
 
 /// Tries a system file, a built-in system, or the system of a workload.
 pub(super) fn try_system(name: &str, arguments: &DoctorArguments) -> Exit {
@@ -38,7 +38,7 @@ pub(super) fn try_system(name: &str, arguments: &DoctorArguments) -> Exit {
     let Some(file) = SystemFile::of(&workload.system) else { return Err(needs_system_file()) };
 
     let request = Request {
-        programs: BinaryArguments::default().programs([&workload]).map_err(usage)?,
+        programs: Programs::none(),
         workloads: vec![(name.into(), workload.clone())],
         plant: None,
         mutant: None,

@@ -4,35 +4,29 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use checker::history::History;
-use faultline_base::console::err;
+use faultline_os::processes::Programs;
 use faultline_run::simulation;
 use faultline_search::runner::Variant;
 use faultline_search::shrink::{Case, Failure, Timeline, as_rules};
 use faultline_spec::workload::MaelstromProgram;
 use faultline_systems::maelstrom::program_path;
 
-use super::binaries::BinaryArguments;
 use super::stored_run::StoredRun;
 
-/// Reads how to reproduce the violations of a recorded run. `system` is its system file. Without
-/// `binaries` nothing of it can run.
+/// Reads how to reproduce the violations of a recorded run. `system` is its system file.
 pub(super) fn read(
     stored_run: &StoredRun,
     violations: BTreeSet<String>,
     system: Option<&Path>,
-    binaries: Option<&BinaryArguments>,
+    programs: Programs,
 ) -> Result<Failure, String> {
     let StoredRun { info, workload, .. } = stored_run;
     let is_simulated = info.plan.simulated;
-    if !is_simulated
-        && workload.system.is_reference()
-        && let Some(binaries) = binaries
-        && let Some(note) = binaries.check_recorded(info)?
-    {
-        err!("faultline: {note}");
+    if !programs.single.is_empty() || programs.next.is_some() {
+        return Err("only a run with the same binary on all nodes can be shrunk or bundled".into());
     }
 
-    let program = binaries.map_or(Ok(None), BinaryArguments::for_runs)?;
+    let program = programs.all;
     let original = Case::read(&workload.text, system).map_err(|error| error.to_string())?;
     // The runs have workloads in other directories.
     let of_maelstrom = workload.system.maelstrom.as_deref().and_then(with_absolute_paths);
@@ -53,7 +47,7 @@ pub(super) fn read(
         original,
         can_simulate: program.is_none() && problem.is_none(),
         variant: Variant {
-            plant: info.planted.clone(),
+            plant: stored_run.plant.map(|bug| bug.to_string()),
             simulated: is_simulated,
             program,
             ..Variant::default()

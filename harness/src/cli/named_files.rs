@@ -6,6 +6,7 @@ use faultline_os::processes::executable;
 use faultline_results::reference::Group;
 use faultline_search::audit::AuditList;
 use faultline_search::campaign::CampaignFile;
+use faultline_search::runner::Variant;
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, FileKind, Node, Segment, Setting};
 use faultline_systems::load;
 
@@ -14,6 +15,8 @@ struct NamedFiles<'a> {
     path: &'a Path,
     text: String,
     map: Node,
+    /// What the file changes of all its workloads.
+    variant: Variant,
     problems: Vec<Diagnostic>,
 }
 
@@ -27,6 +30,8 @@ pub(super) fn of_campaign(path: &Path) -> Result<(), Diagnostics> {
     for (place, program) in campaign.programs.iter().enumerate() {
         files.program(&[key("programs"), Segment::Index(place)], program);
     }
+    // Whether a program can replace that of a system does not depend on which one it is.
+    files.variant.program = campaign.programs.first().cloned();
     for (place, named) in campaign.workloads.iter().enumerate() {
         let at = [key("workloads"), Segment::Index(place)];
         if campaign.set.is_empty() {
@@ -74,7 +79,7 @@ impl<'a> NamedFiles<'a> {
     fn of(path: &'a Path) -> Result<Self, Diagnostics> {
         let text = yaml::read(path, "file")?;
         let map = Node::map(&text).unwrap_or_else(|_| Node::nowhere());
-        Ok(Self { path, text, map, problems: Vec::new() })
+        Ok(Self { path, text, map, variant: Variant::default(), problems: Vec::new() })
     }
 
     fn problem(&mut self, at: At<'_>, message: String) {
@@ -103,7 +108,15 @@ impl<'a> NamedFiles<'a> {
             Err(reason) => return self.problem(set, reason),
         };
         for file in files {
-            let Err(wrong) = load::load_with(&file, &settings, None) else { continue };
+            let wrong = match load::load_with(&file, &settings, None) {
+                Ok(workload) => {
+                    if let Err(reason) = self.variant.check(&workload) {
+                        self.problem(at, reason);
+                    }
+                    continue;
+                }
+                Err(wrong) => wrong,
+            };
             for Diagnostic { place, message } in wrong.problems {
                 let file = file.display();
                 match place {

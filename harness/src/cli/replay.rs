@@ -8,7 +8,7 @@ use checker::history::{History, Stage};
 use checker::nemesis::FaultLine;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
-use faultline_base::console::{err, out};
+use faultline_base::console::out;
 use faultline_base::sanitize;
 use faultline_os::processes::Programs;
 use faultline_results::report::Outcome;
@@ -67,17 +67,14 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
 fn read(arguments: &ReplayArguments) -> Result<(StoredRun, Programs), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
     let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
-    let StoredRun { info, workload, .. } = &stored_run;
+    let info = &stored_run.info;
     if info.plan.simulated {
         return Err(format!("a simulated run is deterministic; repeat it with: {}", info.command));
     }
-    // The programs of a system file are there because the user trusts it.
-    if workload.system.is_reference()
-        && let Some(note) = arguments.binaries.check_recorded(info)?
-    {
-        err!("replay: {note}");
+    if arguments.without_plant && stored_run.plant.is_none() {
+        return Err("--without-plant has no effect, because the run has no planted bug".into());
     }
-    let programs = arguments.binaries.programs([workload])?;
+    let programs = arguments.binaries.for_replay(&stored_run)?;
     Ok((stored_run, programs))
 }
 
@@ -131,7 +128,7 @@ async fn replay_all(
 /// Returns the command that repeats the replay.
 fn command(arguments: &ReplayArguments, stored_run: &StoredRun) -> String {
     let without = if arguments.without_plant { " --without-plant" } else { "" };
-    let binaries = arguments.binaries.flags();
+    let binaries = arguments.binaries.flags(&stored_run.workload);
     let out = super::command::out_flag(&arguments.out);
     let trust = if arguments.trust { " --trust" } else { "" };
     let dir = super::command::quoted(&stored_run.dir);

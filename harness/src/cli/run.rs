@@ -58,7 +58,7 @@ pub(super) struct RunArguments {
     only: Option<Setting>,
     #[command(flatten)]
     options: RunOptions,
-    /// Plant this bug in every node; `faultline list bugs` lists them
+    /// Plant this bug in every reference node; `faultline list bugs` lists them
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
     /// Enable this harness mutant, for the harness's own tests
@@ -172,8 +172,9 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
         }
     }
 
-    let programs = arguments.binaries.programs(workloads.iter().map(|(_, workload)| workload));
-    let programs = programs.map_err(usage)?;
+    let loaded = Vec::from_iter(workloads.iter().map(|(_, workload)| workload));
+    let programs =
+        arguments.binaries.programs(&loaded, arguments.plant.is_some()).map_err(usage)?;
     options.run(&Request {
         workloads,
         programs,
@@ -340,7 +341,7 @@ impl RunArguments {
     fn command(&self, file: &Path, workload: &Workload, seed: u64) -> String {
         let mut command = format!("faultline run {} --seed {seed}", quoted(file));
         command += &workload_flags(&self.settings(), self.plant);
-        command += &self.binaries.flags();
+        command += &self.binaries.flags(workload);
         command += &self.options.flags(self.trust);
         if workload.runs.is_some() {
             command += " --repeat 1";

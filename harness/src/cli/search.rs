@@ -70,7 +70,7 @@ pub(super) struct SearchArguments {
     /// Plant this bug in every reference node (docs/node.md)
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
-    /// Binary to run instead of the reference node (docs/node.md)
+    /// Binary that replaces the program of the nodes (docs/ci.md#compare-two-versions)
     #[arg(long, value_name = "PATH")]
     node_bin: Option<PathBuf>,
     #[command(flatten)]

@@ -11,6 +11,7 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::out;
 use faultline_base::{output_file, sanitize};
+use faultline_os::processes::Programs;
 use faultline_search::runner::RunPlan;
 use faultline_search::shrink::{Failure, Found, Journal, Reproduction, Shrinker, wanted, words};
 use faultline_spec::workload::Workload;
@@ -69,8 +70,8 @@ pub(super) fn shrink(arguments: &ShrinkArguments) -> Exit {
     execute(arguments).map_err(run_failed)
 }
 
-/// Reads the run, and the violations to reproduce.
-fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, BTreeSet<String>), String> {
+/// Reads the run, its programs, and the violations to reproduce.
+fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, Programs, BTreeSet<String>), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
     let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
     if stored_run.workload.is_test() {
@@ -82,13 +83,14 @@ fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, BTreeSet<String>), St
         return Err(why.into());
     }
 
+    let programs = arguments.binaries.for_replay(&stored_run)?;
     let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
     let violations = wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
-    Ok((stored_run, violations))
+    Ok((stored_run, programs, violations))
 }
 
 fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
-    let (stored_run, violations) = match read(arguments) {
+    let (stored_run, programs, violations) = match read(arguments) {
         Ok(read) => read,
         Err(error) => return Ok(usage(error)),
     };
@@ -97,8 +99,7 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     ensure!(!file.exists(), "{} exists: remove it, or name another --out", file.display());
     let copies = arguments.out.join(format!("{name}-system"));
     let system = stored_run.system_file(&copies).context("cannot copy the system file")?;
-    let failure =
-        failure::read(&stored_run, violations, system.as_deref(), Some(&arguments.binaries));
+    let failure = failure::read(&stored_run, violations, system.as_deref(), programs);
     let failure = match failure {
         Ok(failure) => failure,
         Err(error) => return Ok(usage(error)),

@@ -52,7 +52,7 @@ pub(super) struct SimulateArguments {
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,
-    /// Plant this bug in every node; `faultline list bugs` lists them
+    /// Plant this bug in every reference node; `faultline list bugs` lists them
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
     #[command(flatten)]

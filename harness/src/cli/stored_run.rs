@@ -70,6 +70,8 @@ impl StoredRun {
         if workload.is_detached() {
             return Err("a run of `faultline up` cannot be repeated: run your test again".into());
         }
+        // A stored run may name a bug that its system could not have.
+        let plant = plant.filter(|_| workload.system.is_reference());
         let run_verdict = run_verdict(&dir, limits)?;
         Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, run_verdict })
     }

@@ -82,7 +82,7 @@ fn run_detached(arguments: &UpArguments, owner: ProcessIdentity) -> Exit {
     let (workload, _) = cluster.load(&options, |file| file.cluster_sizes()[0], |_| Vec::new())?;
     let again =
         |_: &Path, _: &Workload, seed| format!("faultline up {}", cluster.again(&options, seed));
-    let request = cluster.request(workload, &again)?;
+    let request = cluster.request(workload, &again);
     // This enters namespaces, which needs a single thread. So it comes before `serve`.
     options.prepare(&request)?;
     detached::serve(owner, run).map_err(run_failed)?;

@@ -33,7 +33,7 @@ pub(super) fn with(arguments: &WithArguments) -> Exit {
     let WithArguments { cluster, options, .. } = arguments;
     let (workload, command) =
         cluster.load(options, default_nodes, |system| arguments.command_without_secrets(system))?;
-    options.run(&cluster.request(workload, &|_, _, seed| arguments.again(&command, seed))?)
+    options.run(&cluster.request(workload, &|_, _, seed| arguments.again(&command, seed)))
 }
 
 fn default_nodes(file: &SystemFile) -> u32 {

@@ -8,16 +8,20 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use anyhow::Context;
+use faultline_base::run_directory::RunInfo;
 use ring::digest;
 
 use super::open_files;
 use super::user::User;
 
-/// The programs that run as nodes.
+/// The key that marks a binary in `run.json` as one that the command line has named.
+const FLAG: &str = "flag";
+
+/// The programs that the command line names, in place of those of the system.
 #[derive(Clone, Debug)]
 pub struct Programs {
     /// The program of every node that has none of its own.
-    pub all: PathBuf,
+    pub all: Option<PathBuf>,
     /// The programs of single nodes.
     pub single: BTreeMap<String, PathBuf>,
     /// The program of upgraded nodes.
@@ -25,38 +29,73 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Returns the programs of a simulation, which starts none.
+    /// Leaves every node its own program.
     pub fn none() -> Self {
-        Self { all: PathBuf::new(), single: BTreeMap::new(), next: None }
+        Self::on_all(None)
     }
 
-    /// Returns the program of a node.
-    pub fn of(&self, node: &str, upgraded: bool) -> &Path {
-        if upgraded && let Some(next) = &self.next {
-            return next;
+    /// Gives every node this program, if there is one.
+    pub fn on_all(program: Option<PathBuf>) -> Self {
+        Self { all: program, single: BTreeMap::new(), next: None }
+    }
+
+    /// Returns what `--node-bin` named in a run. Whoever wrote its directory has chosen the paths.
+    pub fn recorded(info: &RunInfo) -> Self {
+        let mut programs = Self::on_all(named_path(&info.node_binary));
+        for (node, binary) in &info.node_binaries {
+            programs.single.extend(named_path(binary).map(|path| (node.clone(), path)));
         }
-        self.single.get(node).unwrap_or(&self.all)
+        programs
     }
 
-    /// Whether every node runs the same program as this process.
+    /// Describes for `run.json` the program that replaces that of a node, if one does.
+    pub fn record(&self, node: &str) -> anyhow::Result<Option<BTreeMap<String, String>>> {
+        let Some(path) = self.of(node, false) else { return Ok(None) };
+        Ok(Some(BTreeMap::from([
+            ("path".into(), path.display().to_string()),
+            ("sha256".into(), fingerprint(path)?),
+            (FLAG.into(), "--node-bin".into()),
+        ])))
+    }
+
+    /// Returns the program that replaces that of a node.
+    pub fn of(&self, node: &str, upgraded: bool) -> Option<&Path> {
+        if upgraded && let Some(next) = &self.next {
+            return Some(next);
+        }
+        self.single.get(node).or(self.all.as_ref()).map(PathBuf::as_path)
+    }
+
+    /// Whether the program of any node is replaced from its first start on.
+    pub fn replace_any(&self) -> bool {
+        self.all.is_some() || !self.single.is_empty()
+    }
+
+    /// Whether each of them is the same program as this process.
     pub fn are_ourselves(&self) -> bool {
         let is_own = |program: &PathBuf| {
             let own = || fingerprint(Path::new(OURSELVES)).ok();
             is_own_file(program) || fingerprint(program).is_ok_and(|hash| Some(hash) == own())
         };
-        std::iter::once(&self.all).chain(self.single.values()).chain(&self.next).all(is_own)
+        self.all.iter().chain(self.single.values()).chain(&self.next).all(is_own)
     }
 }
 
-/// Returns the whole path of a program, or says why it cannot run.
+fn named_path(binary: &BTreeMap<String, String>) -> Option<PathBuf> {
+    if binary.contains_key(FLAG) { binary.get("path").map(PathBuf::from) } else { None }
+}
+
+/// Returns the whole path of a program, or says why it cannot run. A link keeps its name, by which
+/// a program such as `redis-server` decides what it does.
 pub fn executable(path: &Path) -> Result<PathBuf, String> {
-    let found =
-        std::fs::canonicalize(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let access = rustix::fs::access(&found, rustix::fs::Access::EXEC_OK);
-    if !found.is_file() || access.is_err() {
+    let unreadable = |error| format!("{}: {error}", path.display());
+    let is_file = path.metadata().map_err(unreadable)?.is_file();
+    if !is_file || rustix::fs::access(path, rustix::fs::Access::EXEC_OK).is_err() {
         return Err(format!("{}: not an executable file", path.display()));
     }
-    Ok(found)
+    let directory = Path::new(".").join(path).with_file_name("");
+    let directory = directory.canonicalize().map_err(unreadable)?;
+    Ok(directory.join(path.file_name().unwrap_or_default()))
 }
 
 /// The SHA-256 of the running program, once it is known.

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use faultline_base::run_directory::RunInfo;
+use faultline_os::processes::Programs;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::file::SystemFile;
 
@@ -34,7 +35,10 @@ impl About {
             let name = name.unwrap_or_else(|| "faultline node".to_string());
             return Self { name, versions: versions(info), ..Self::default() };
         };
-        let reported = if may_run { file.ask_version(system, &system.first_voter()) } else { None };
+        let node = system.first_voter();
+        let programs = Programs::recorded(info);
+        let reported =
+            if may_run { file.ask_version(system, &node, programs.of(&node, false)) } else { None };
         let reported = reported.map(|version| (file.name.clone(), version));
         Self {
             name: file.name.clone(),

@@ -328,7 +328,7 @@ mod tests {
             arguments: vec![],
             seeds: vec![1],
             check: "linearizable".into(),
-            node: String::new(),
+            node: None,
             programs: BTreeSet::from(["etcd".to_string()]),
             install: String::new(),
             rate: Some(Rate { hits: 7, runs: 10 }),

@@ -1,6 +1,7 @@
 //! `reproduce.sh`, which repeats the violation with what is in the bundle.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use checker::report::check_of;
 use faultline_base::script_files::interpreter;
@@ -23,8 +24,8 @@ pub struct Repetition {
     pub seeds: Vec<u64>,
     /// The check that finds the violation.
     pub check: String,
-    /// The program of the nodes, if the system file has none.
-    pub node: String,
+    /// The binary of `--node-bin`. The script looks for its name on the PATH.
+    pub node: Option<PathBuf>,
     /// The programs that must be on the PATH.
     pub programs: BTreeSet<String>,
     /// What to install if one is missing.
@@ -52,25 +53,28 @@ impl Repetition {
         let others = (0..tries.max(1)).map(|offset| failure.seed.wrapping_add(offset.into()));
         let arguments = bundled_run(failure, seed).arguments();
         let system_file = SystemFile::of(system);
-        let program = failure.variant.program.as_ref();
-        let node = program.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
+        let node = failure.variant.program.clone();
 
         // Collect the programs that the receiver needs on the PATH.
         let mut programs = system_file.map_or_else(BTreeSet::new, |file| file.programs(system));
-        if !node.is_empty() {
-            programs.insert(node.to_string());
-        }
-        let of_maelstrom = system.maelstrom.iter().map(|program| program.program.clone());
-        programs.extend(of_maelstrom.filter(|name| !name.contains('/')));
-        if is_trusted && let Some(script) = &system.maelstrom {
-            programs.extend(interpreter(&script.directory.join(&script.program)));
+        if let Some(node) = &node {
+            let replaced = system_file.map(|file| file.node_programs(system)).unwrap_or_default();
+            programs.retain(|program| !replaced.values().any(|it| it == program));
+            programs.insert(name_of(node));
+        } else if let Some(script) = &system.maelstrom {
+            if !script.program.contains('/') {
+                programs.insert(script.program.clone());
+            }
+            if is_trusted {
+                programs.extend(interpreter(&script.directory.join(&script.program)));
+            }
         }
 
         Self {
             arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),
             seeds: [seed].into_iter().chain(others.filter(|other| *other != seed)).collect(),
             check: failure.violations.first().map_or("", |it| check_of(it)).into(),
-            node: node.into(),
+            node,
             programs,
             install: system_file.and_then(|file| file.install.clone()).unwrap_or_default(),
             rate: None,
@@ -101,7 +105,7 @@ impl Repetition {
             ("arguments", self.arguments.join(" ")),
             ("seeds", seeds.join(" ")),
             ("check", self.check.clone()),
-            ("node", self.node.clone()),
+            ("node", self.node.as_deref().map(name_of).unwrap_or_default()),
             ("programs", programs.join(" ")),
             ("secrets", Vec::from_iter(needs.variables.iter().cloned()).join(" ")),
             ("files_with_secrets", needs.incomplete.join("\n")),
@@ -124,4 +128,8 @@ impl Repetition {
             variables.concat()
         )
     }
+}
+
+fn name_of(program: &Path) -> String {
+    program.file_name().unwrap_or_default().to_string_lossy().into()
 }

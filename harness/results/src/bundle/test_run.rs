@@ -48,6 +48,8 @@ fn search_path(place: &Path, repetition: &Repetition) -> std::io::Result<Vec<Pat
     std::os::unix::fs::symlink(std::env::current_exe()?, own.join("faultline"))?;
     let programs = repetition.programs.iter().map(Path::new).filter(|path| path.is_absolute());
     let inherited = std::env::var_os("PATH").unwrap_or_default();
-    let path = [own].into_iter().chain(std::env::split_paths(&inherited));
+    // The PATH may have another build with the name of this binary.
+    let node = repetition.node.as_deref().and_then(Path::parent).map(PathBuf::from);
+    let path = [own].into_iter().chain(node).chain(std::env::split_paths(&inherited));
     Ok(path.chain(programs.filter_map(|path| Some(path.parent()?.into()))).collect())
 }

@@ -1,7 +1,7 @@
 //! Builds `run.json`, which says how to check a run and how to repeat it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::timeline::demands::{ClientKind, Demands, ProgressOf};
@@ -9,16 +9,15 @@ use checker::timeline::plan::{
     Expectations, GuaranteePlan, ProgressLimit, RUN_FORMAT, RuleExpectation, RunPlan, Skipped,
 };
 use faultline_base::run_directory::RunInfo;
-use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
     self, Check, FaultRule, Guarantee, LatencyLimits, Progress, Routing, SystemSection, Workload,
 };
-use faultline_systems::maelstrom::program_path;
 use faultline_systems::system_file::file::SystemFile;
-use faultline_systems::system_file::{image_digests, program_of};
+use faultline_systems::system_file::image_digests;
 use serde_json::json;
 
 use super::Options;
+use super::binaries::Binaries;
 use super::limits::{clients_choose_nodes, election_timeout, recovery_limit, slow_host_limit};
 
 /// The default limit of the check `progress` in election timeouts, and its minimum.
@@ -35,15 +34,11 @@ pub(super) fn describe(
     let os = format!("{} {}", uname.sysname().to_string_lossy(), uname.release().to_string_lossy());
     let cpus = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
     let host = BTreeMap::from([("os".to_string(), json!(os)), ("cpus".to_string(), json!(cpus))]);
-    let programs = match (SystemFile::of(&workload.system), &workload.system.maelstrom) {
-        (Some(file), _) => system_file_programs(file, &workload.system),
-        (None, Some(program)) => {
-            Programs { all: program_path(program).unwrap_or_default(), ..Programs::none() }
-        }
-        (None, None) => options.programs.clone(),
+    let binaries = if options.simulated {
+        Binaries::default()
+    } else {
+        Binaries::of(workload, &options.programs)?
     };
-    let Programs { all, single, next } = &programs;
-    let single = single.iter().map(|(node, path)| Ok((node.clone(), binary_info(path)?)));
     Ok(RunInfo {
         format: RUN_FORMAT,
         faultline: env!("CARGO_PKG_VERSION").to_string(),
@@ -55,9 +50,9 @@ pub(super) fn describe(
         command: options.command.clone(),
         started: humantime::format_rfc3339_millis(std::time::SystemTime::now()).to_string(),
         host,
-        node_binary: binary_info(all)?,
-        node_binaries: single.collect::<anyhow::Result<_>>()?,
-        next_binary: next.as_deref().map(binary_info).transpose()?,
+        node_binary: binaries.all,
+        node_binaries: binaries.single,
+        next_binary: binaries.next,
         images: image_digests(&workload.system)?,
         directory: directory(workload, options),
         planted: options.plant.clone(),
@@ -75,34 +70,9 @@ fn system_name(system: &SystemSection) -> String {
     }
 }
 
-/// Returns the programs that a system file names.
-fn system_file_programs(file: &SystemFile, system: &SystemSection) -> Programs {
-    let of = |node: &str, upgraded| program_of(file, system, node, upgraded).unwrap_or_default();
-    let first = system.first_voter();
-    let all = of(&first, false);
-    let names = system.node_names().into_iter();
-    let single = names.map(|name| (name.clone(), of(&name, false)));
-    let single = single.filter(|(_, program)| *program != all).collect();
-    Programs { all, single, next: system.next_version().map(|_| of(&first, true)) }
-}
-
 /// Returns where the path of the system file or of the program begins, for a replay.
 fn directory(workload: &Workload, options: &Options) -> Option<PathBuf> {
     if workload.system.is_reference() { None } else { Some(options.directory.clone()) }
-}
-
-/// Returns the path and the SHA-256 hash of a binary.
-///
-/// A program that was not found has neither. The run will say that it is missing.
-fn binary_info(binary: &Path) -> anyhow::Result<BTreeMap<String, String>> {
-    if binary.as_os_str().is_empty() {
-        return Ok(BTreeMap::new());
-    }
-    let path = std::fs::canonicalize(binary).unwrap_or_else(|_| binary.to_path_buf());
-    Ok(BTreeMap::from([
-        ("path".to_string(), path.display().to_string()),
-        ("sha256".to_string(), fingerprint(binary)?),
-    ]))
 }
 
 /// Returns how many operations of each kind must succeed for a run to prove something: one of every

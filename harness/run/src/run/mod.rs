@@ -14,6 +14,7 @@
 //! details.
 
 mod baseline;
+mod binaries;
 mod catch_up;
 mod chain;
 mod check;

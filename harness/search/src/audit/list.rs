@@ -19,7 +19,7 @@ use crate::runner::{RunPlan, Variant};
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AuditList {
-    /// The correct binary. Defaults to the reference node.
+    /// The correct binary, as for `--node-bin`. Defaults to the program of the system.
     #[serde(default)]
     pub program: Option<PathBuf>,
     /// Workloads that target no particular bug: files, directories or patterns.

@@ -42,7 +42,7 @@ pub struct Series {
     pub(super) kind: Kind,
     /// The checks that detect the bug.
     pub(super) expect: BTreeSet<String>,
-    pub(super) plans: Vec<RunPlan>,
+    pub plans: Vec<RunPlan>,
 }
 
 /// How a run ended.

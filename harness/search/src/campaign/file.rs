@@ -18,7 +18,7 @@ pub struct CampaignFile {
     /// The first and the last seed of each workload, as in `1..20`.
     #[serde(default, deserialize_with = "scalar")]
     seeds: Option<String>,
-    /// Node binaries. Defaults to the reference node.
+    /// Binaries that each replace the program of the nodes, as `--node-bin` does.
     #[serde(default)]
     pub programs: Vec<PathBuf>,
     /// Lists of overrides, as for `--set`. An empty list leaves the workloads unchanged.

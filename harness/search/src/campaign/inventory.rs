@@ -51,7 +51,14 @@ impl Inventory {
                 // An image that is missing fails the first run, with a better message.
                 let images = image_digests(system).unwrap_or_default();
                 texts.extend(images.into_values().map(|digest| ("an image", digest)));
-                file.inputs(system)
+                if variant.program.is_some() {
+                    file.inputs_beside_program(system)
+                } else {
+                    file.inputs(system)
+                }
+            }
+            (None, Some(it)) if variant.program.is_some() => {
+                command_inputs("", &it.arguments, &it.directory)
             }
             (None, Some(it)) => command_inputs(&it.program, &it.arguments, &it.directory),
             (None, None) => BTreeSet::new(),

@@ -5,7 +5,9 @@ use std::path::PathBuf;
 
 use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
-use faultline_os::processes::sha256;
+use faultline_os::processes::{Programs, sha256};
+use faultline_spec::workload::Workload;
+use faultline_systems::load::Overrides;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -49,6 +51,15 @@ pub struct Variant {
     /// The build of the system in a campaign, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<Build>,
+}
+
+impl Variant {
+    /// Fails unless its program and its planted bug take effect on a workload.
+    pub fn check(&self, workload: &Workload) -> Result<(), String> {
+        let programs = &Programs::on_all(self.program.clone());
+        Overrides { programs, plants_bug: self.plant.is_some(), is_simulated: self.simulated }
+            .check(workload)
+    }
 }
 
 /// One build of the system under test. The results of another one never count for it.

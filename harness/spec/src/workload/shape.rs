@@ -308,6 +308,13 @@ impl Workload {
         let mut faults = self.faults.iter().flat_map(FaultRule::faults);
         faults.any(|fault| matches!(fault, Fault::Upgrade(_)))
     }
+
+    /// Whether a run with some seed can use the binary of `--next-bin`.
+    pub fn may_upgrade(&self) -> bool {
+        let draws_faults =
+            self.drawn.iter().any(|drawn| drawn.path.first() == Some(&"faults".into()));
+        self.needs_next_binary() || draws_faults
+    }
 }
 
 /// The fault budget: how much damage faults may do at once.

@@ -6,6 +6,7 @@ mod draft;
 mod find;
 mod maelstrom_draft;
 mod named_secrets;
+mod overrides;
 mod problem;
 mod suite;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub use self::draft::{
 pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;
+pub use self::overrides::Overrides;
 pub use self::problem::object;
 use self::upgrade::upgrade;
 use self::validate::{is_plain, validate};

@@ -56,7 +56,8 @@ const DATA_VARIABLE: &str = "MAELSTROM_DATA_DIR";
 #[derive(Debug)]
 pub struct Maelstrom {
     program: Arc<MaelstromProgram>,
-    path: PathBuf,
+    /// The program of each node.
+    executables: BTreeMap<String, Executable>,
     nodes: Vec<String>,
     /// The files of the host as each node sees them.
     roots: BTreeMap<String, Arc<PrivateRoot>>,
@@ -75,18 +76,20 @@ impl Maelstrom {
         program: &Arc<MaelstromProgram>,
         links: MaelstromLinks,
     ) -> anyhow::Result<Self> {
-        let path = program_path(program).with_context(|| why_not_found(program))?;
         let kind = setup.workload.workload.kind;
         let nodes = setup.workload.system.node_names();
         let mut roots = BTreeMap::new();
+        let mut executables = BTreeMap::new();
         for node in &nodes {
+            let replacement = setup.programs.of(node, false);
+            executables.insert(node.clone(), Executable::find(program, replacement)?);
             // The whole directory of the node is its data, which faults reach.
             let own = std::path::absolute(setup.directory.data(&format!("{node}.files")))?;
             roots.insert(node.clone(), Arc::new(PrivateRoot::new(&own, setup.spawner, None)));
         }
         Ok(Self {
             program: program.clone(),
-            path,
+            executables,
             nodes,
             roots,
             bodies: Bodies { kind, set_workload: program.set_workload },
@@ -132,7 +135,27 @@ impl Maelstrom {
     }
 }
 
-/// Finds the program that runs as a node.
+/// The file that runs as a node.
+#[derive(Debug)]
+struct Executable {
+    path: PathBuf,
+    is_of_project: bool,
+}
+
+impl Executable {
+    fn find(program: &MaelstromProgram, replacement: Option<&Path>) -> anyhow::Result<Self> {
+        if let Some(path) = replacement {
+            return Ok(Self {
+                path: path.into(),
+                is_of_project: is_of_project(&path.to_string_lossy()),
+            });
+        }
+        let path = program_path(program).with_context(|| why_not_found(program))?;
+        Ok(Self { path, is_of_project: is_of_project(&program.program) })
+    }
+}
+
+/// Finds the program that the workload names.
 pub fn program_path(program: &MaelstromProgram) -> Option<PathBuf> {
     find_program(&program.program, Some(&program.directory))
 }
@@ -174,8 +197,9 @@ impl System for Maelstrom {
         let (input, init) = self.links.connect(start.node, init).context("cannot open a pipe")?;
         self.outputs.begin(start.node, init);
 
+        let executable = &self.executables[start.node];
         let mut main = Program {
-            path: self.path.clone(),
+            path: executable.path.clone(),
             arguments: self.program.arguments.clone(),
             environment: vec![(DATA_VARIABLE.into(), data.display().to_string())],
             input: Some(Arc::new(input)),
@@ -185,9 +209,9 @@ impl System for Maelstrom {
         let started = main.start_in(&Path::new(".").join(&self.program.directory));
         started.context("cannot provide the working directory")?;
         if let Some(root) = &main.root
-            && is_of_project(&self.program.program)
+            && executable.is_of_project
         {
-            main.path = root.program(&self.path).context("cannot provide the program")?;
+            main.path = root.program(&executable.path).context("cannot provide the program")?;
         }
         Ok(Launch { main, sidecars: Vec::new(), stop: Stop::default(), configuration: Vec::new() })
     }

@@ -14,11 +14,13 @@ mod requests;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use faultline_net::{Journal, Links, MessageLinks, PacketRelays};
+use faultline_os::processes::OURSELVES;
 use faultline_spec::plan::CLIENTS;
 pub use node::bug::Bug as PlantedBug;
 use node::client::{Client as NodeClient, Status as NodeStatus};
@@ -123,8 +125,9 @@ fn message_relay(
 impl System for Raft {
     async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
         let listen = self.listening.address(start.node);
+        let replacement = self.settings.programs.of(start.node, start.upgraded);
         let main = Program {
-            path: self.settings.programs.of(start.node, start.upgraded).to_path_buf(),
+            path: replacement.unwrap_or_else(|| Path::new(OURSELVES)).into(),
             arguments: self.arguments(start, listen),
             // A variable, because other programs may not know such a flag.
             environment: vec![(LIMITS.into(), serde_json::to_string(&self.settings.limits)?)],

@@ -69,13 +69,14 @@ impl Subject {
         unavailable: BTreeMap<String, String>,
     ) -> anyhow::Result<Self> {
         let (system, file) = locate(named)?;
-        ensure!(
-            file.is_none() || variant == Variant::default(),
-            "--plant and --node-bin apply only to the reference node: `faultline search raft`"
-        );
         let skipped = file.iter().flat_map(|file| &file.search.skip);
         let mut omitted = unavailable;
         omitted.extend(skipped.map(|name| (name.clone(), "`search.skip` lists it".into())));
+        if variant.program.is_some() {
+            let versions = file.iter().flat_map(|file| file.versions.keys());
+            omitted
+                .extend(versions.map(|name| (name.clone(), "--node-bin names the build".into())));
+        }
         let name = file.as_ref().map_or(REFERENCE, |file| &file.name).to_string();
         let overrides = overrides(settings)?;
         let settings = settings.iter().map(|setting| setting.flag().1.into()).collect();
@@ -118,6 +119,7 @@ impl Subject {
             subject.sizes[place].1 =
                 subject.validate(&subject.without_faults(&setup))?.system.layout();
         }
+        subject.variant.check(&subject.plain_workload()?).map_err(anyhow::Error::msg)?;
         subject.uninstalled = subject.uninstalled_versions();
         Ok(subject)
     }
@@ -298,6 +300,9 @@ impl Subject {
         let is_overridden =
             |key: &str| self.overrides.pointer(&format!("/{}", key.replace('.', "/"))).is_some();
         options.retain(|key, _| !is_overridden(key));
+        if self.variant.program.is_some() {
+            options.remove(VERSION);
+        }
         options
     }
 

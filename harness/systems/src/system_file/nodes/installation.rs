@@ -19,7 +19,7 @@ use super::container::Blueprint;
 use super::files::Files;
 use super::program::find_program;
 use super::shared::Share;
-use super::site::Site;
+use super::site::{Replacement, Site};
 use crate::launch::{Launch, Program, Stop};
 use crate::system_file::file::{NodeSpec, SystemFile};
 
@@ -28,6 +28,7 @@ pub(crate) struct Installation<'a> {
     pub(crate) file: &'a SystemFile,
     pub(crate) spec: &'a NodeSpec,
     pub(crate) image: Option<Image>,
+    pub(crate) replacement: Option<Replacement>,
     /// The names for templates, with the paths of the host.
     pub(crate) scope: &'a Scope,
     pub(crate) shares: Vec<Share>,
@@ -48,7 +49,10 @@ impl Installation<'_> {
         let of_commands = commands.filter_map(|command| command.first());
         let of_sidecars = self.spec.sidecars.values().map(|sidecar| &sidecar.program);
         for program in of_commands.chain(of_sidecars).chain(&self.spec.program) {
-            program.render(self.scope).and_then(|name| self.find(&name)).map_err(Error::msg)?;
+            let name = program.render(self.scope).map_err(Error::msg)?;
+            if self.replacement.as_ref().is_none_or(|it| it.name != name) {
+                self.find(&name).map_err(Error::msg)?;
+            }
         }
         Ok(())
     }
@@ -90,7 +94,8 @@ impl Installation<'_> {
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
 
-        let mut site = Site { base: Program::default(), namespace, memory };
+        let replacement = self.replacement.clone();
+        let mut site = Site { base: Program::default(), namespace, memory, replacement };
         match self.blueprint() {
             Some(blueprint) => {
                 if is_first {

@@ -25,7 +25,7 @@ use anyhow::{Context, Error, anyhow, ensure};
 use faultline_base::run_directory::RunDirectory;
 use faultline_net::Links;
 use faultline_os::private_root::PrivateRoot;
-use faultline_os::processes::{User, own_tmp};
+use faultline_os::processes::{Programs, User, own_tmp};
 use faultline_os::spawner::Spawner;
 use faultline_spec::plan::CLIENTS;
 use faultline_spec::template::{Kept, Scope, Template};
@@ -39,7 +39,7 @@ use self::installation::{Installation, data_directory};
 use self::program::{Launcher, find_program};
 use self::sdk::Sdk;
 use self::shared::Share;
-use self::site::Site;
+use self::site::{Replacement, Site};
 use super::file::{COPIES, INITIALIZE_LIMIT, NodeSpec, SystemFile, Tmp, topology};
 use crate::Membership;
 use crate::launch::{Launch, NodeStart, Program};
@@ -67,6 +67,7 @@ pub(crate) struct Nodes {
     /// The keys of the workload, as the system sees them.
     keys: Vec<String>,
     system: SystemSection,
+    programs: Programs,
     membership: Membership,
     spawner: Spawner,
     namespaces: BTreeMap<String, Arc<Namespace>>,
@@ -136,6 +137,7 @@ impl Nodes {
             kept,
             keys: keys::names(setup),
             system: system.clone(),
+            programs: setup.programs.clone(),
             membership: setup.membership.clone(),
             spawner: setup.spawner.clone(),
             namespaces: names.iter().filter_map(namespace).collect(),
@@ -315,11 +317,28 @@ impl Nodes {
             file: &self.file,
             spec,
             image: image.map(|(_, image)| image),
+            replacement: self.replacement(name, spec, scope)?,
             scope,
             node_directory: std::path::absolute(self.directory.data(name))?,
             directory: &self.directory,
             spawner: &self.spawner,
         })
+    }
+
+    /// Returns what replaces the program of a node. An upgrade to another program ends that.
+    fn replacement(
+        &self,
+        node: &str,
+        spec: &NodeSpec,
+        scope: &Scope,
+    ) -> anyhow::Result<Option<Replacement>> {
+        // A step of `setup` is no node, and has no values of its own.
+        let Some([original, _]) = self.values.get(node) else { return Ok(None) };
+        let (Some(path), Some(program)) = (self.programs.of(node, false), &spec.program) else {
+            return Ok(None);
+        };
+        let name = program.render(&scope.clone().with("with", original)).map_err(Error::msg)?;
+        Ok(Some(Replacement { name, path: path.into() }))
     }
 
     /// Returns the nodes whose data a node sees through `shared`.

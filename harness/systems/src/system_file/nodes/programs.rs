@@ -1,6 +1,7 @@
 //! What a system file documents about the system: its programs, their versions and its guarantees.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -9,10 +10,11 @@ use faultline_os::processes::open_files;
 use faultline_spec::template::{Scope, arguments};
 use faultline_spec::workload::{ObjectKind, SystemSection};
 
+use super::companions::scopes_before_run;
 use super::program_of;
-use crate::system_file::file::SystemFile;
 use crate::system_file::file::clients::ClientSpec;
 use crate::system_file::file::request::Request;
+use crate::system_file::file::{NodeSpec, SystemFile};
 
 /// How long a program may take to print its version.
 const VERSION_LIMIT: Duration = Duration::from_secs(20);
@@ -44,11 +46,35 @@ impl SystemFile {
         names.flatten().filter(|name| !name.contains('/') || name.starts_with('/')).collect()
     }
 
-    /// Runs the program of a node to ask for its version, if the file says how. Returns None after
-    /// any failure.
-    pub fn ask_version(&self, system: &SystemSection, node: &str) -> Option<String> {
+    /// Returns the program of each node that runs one of the host, as the file names it.
+    pub fn node_programs(&self, system: &SystemSection) -> BTreeMap<String, String> {
+        let mut programs = BTreeMap::new();
+        for (node, scope) in scopes_before_run(system) {
+            if let Some(NodeSpec { image: None, program: Some(program), .. }) =
+                self.node_of(system, &node)
+            {
+                let scope = scope.with("with", self.values(&system.with, system.version_of(&node)));
+                // It may use a name that only a run has.
+                let name = program.render(&scope).unwrap_or_else(|_| program.source().into());
+                programs.insert(node, name);
+            }
+        }
+        programs
+    }
+
+    /// Runs the program of a node, or its replacement, to ask for its version, if the file says
+    /// how. Returns None after any failure.
+    pub fn ask_version(
+        &self,
+        system: &SystemSection,
+        node: &str,
+        replacement: Option<&Path>,
+    ) -> Option<String> {
         let templates = self.node_of(system, node)?.version.as_ref()?;
-        let program = program_of(self, system, node, false)?;
+        let program = match replacement {
+            Some(path) => path.into(),
+            None => program_of(self, system, node, false)?,
+        };
         let version_arguments = arguments(templates, &self.scope(system, node)).ok()?;
 
         let directory = tempfile::tempdir().ok()?;

@@ -18,6 +18,16 @@ pub(crate) struct Site {
     pub(crate) base: Program,
     pub(crate) namespace: Option<Arc<Namespace>>,
     pub(crate) memory: Option<Arc<Memory>>,
+    pub(crate) replacement: Option<Replacement>,
+}
+
+/// The binary of `--node-bin`. It runs wherever the node would run its own program, so that a
+/// sidecar or a command of `initialize` is of the same build.
+#[derive(Clone, Debug)]
+pub(crate) struct Replacement {
+    /// The program as the system file names it.
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
 }
 
 impl Site {
@@ -57,13 +67,18 @@ impl Site {
         find: impl FnOnce(&str) -> Result<PathBuf, String>,
     ) -> Result<Program, String> {
         let [name, arguments @ ..] = words else { return Err("the command is empty".into()) };
-        let path = if self.base.container.is_some() { Path::new(name).into() } else { find(name)? };
+        let replacement = self.replacement.as_ref().filter(|it| it.name == *name);
+        let path = match replacement {
+            Some(replacement) => replacement.path.clone(),
+            None if self.base.container.is_some() => name.into(),
+            None => find(name)?,
+        };
         let mut program = Program { path, arguments: arguments.to_vec(), ..self.base.clone() };
         let Some(root) = &self.base.root else { return Ok(program) };
         let unavailable = |error| format!("cannot provide its working directory: {error}");
         program.start_in(Path::new(".")).map_err(unavailable)?;
         let is_of_project = name.contains('/') && Path::new(name).is_relative();
-        if is_of_project {
+        if is_of_project && replacement.is_none() {
             program.path = root.program(&program.path).map_err(unavailable)?;
         }
         Ok(program)

@@ -56,6 +56,17 @@ impl SystemFile {
         files
     }
 
+    /// Returns the inputs that are left if `--node-bin` replaces the program of the nodes.
+    pub fn inputs_beside_program(&self, system: &SystemSection) -> BTreeSet<PathBuf> {
+        let mut files = self.inputs(system);
+        for name in self.node_programs(system).into_values() {
+            if let Some(path) = find_program(&name, Some(&self.directory)) {
+                files.remove(&path);
+            }
+        }
+        files
+    }
+
     /// Returns the programs and scripts that only a workload names, such as its tests. Its other
     /// files may be the reports that those write.
     pub fn inputs_of_workload(&self, workload: &Workload) -> BTreeSet<PathBuf> {

@@ -173,25 +173,33 @@ impl SystemFile {
 
     /// Returns each node in each of its versions, with what templates know of it before a run.
     fn node_scopes(&self, system: &SystemSection) -> Vec<(Option<&NodeSpec>, Scope)> {
-        let layout = system.layout();
-        let mut nodes = topology::nodes(&layout, |name| Some(name.into()));
-        for node in &mut nodes {
-            node["data"] = OWN.into();
-            node["files"] = OWN.into();
-            node["root"] = OWN.into();
-            node["here"] = ".".into();
-        }
         let mut scopes = Vec::new();
-        for (own, name) in layout.nodes.iter().enumerate() {
-            let scope = topology::scope_among(&nodes, own, &layout).with("here", ".");
+        for (name, scope) in scopes_before_run(system) {
             let next = system.next_version().map(Some);
-            for version in [system.version_of(name)].into_iter().chain(next) {
+            for version in [system.version_of(&name)].into_iter().chain(next) {
                 let scope = scope.clone().with("with", self.values(&system.with, version));
-                scopes.push((self.node_of(system, name), scope));
+                scopes.push((self.node_of(system, &name), scope));
             }
         }
         scopes
     }
+}
+
+/// Returns each node with what templates know of it before a run, except `with`.
+pub(super) fn scopes_before_run(system: &SystemSection) -> Vec<(String, Scope)> {
+    let layout = system.layout();
+    let mut nodes = topology::nodes(&layout, |name| Some(name.into()));
+    for node in &mut nodes {
+        node["data"] = OWN.into();
+        node["files"] = OWN.into();
+        node["root"] = OWN.into();
+        node["here"] = ".".into();
+    }
+    let mut scopes = Vec::new();
+    for (own, name) in layout.nodes.iter().enumerate() {
+        scopes.push((name.clone(), topology::scope_among(&nodes, own, &layout).with("here", ".")));
+    }
+    scopes
 }
 
 /// Returns everything in a YAML text that could be the path of a file below its directory:

@@ -35,25 +35,25 @@ pub(super) struct AuditArguments {
     #[arg(value_name = "LIST")]
     list: Option<PathBuf>,
     /// Audit only these bugs, and no harness mutants
-    #[arg(long, value_name = "BUG,…", value_delimiter = ',')]
+    #[arg(long, value_name = "BUG,…", value_delimiter = ',', requires = "list")]
     bugs: Vec<String>,
     /// Run only this kind of workload
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, requires = "list")]
     kind: Option<Kind>,
     /// Generic workloads to use instead of those in the list; repeatable
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", requires = "list")]
     generic: Vec<PathBuf>,
     /// Range of seeds for each workload, inclusive
-    #[arg(long, value_name = "FIRST..LAST", value_parser = seeds, default_value = "1..5")]
+    #[arg(long, value_name = "FIRST..LAST", value_parser = seeds, default_value = "1..5", requires = "list")]
     seeds: RangeInclusive<u64>,
     /// Move to the next bug as soon as one is detected. The correct binary runs with one seed only
-    #[arg(long)]
+    #[arg(long, requires = "list")]
     until_found: bool,
     /// Number of parallel runs
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1024))]
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1024), requires = "list")]
     jobs: u16,
     /// Output directory. Repeating the same audit resumes it
-    #[arg(long, value_name = "DIR", default_value = "audit")]
+    #[arg(long, value_name = "DIR", default_value = "audit", requires = "list")]
     out: PathBuf,
 }
 
@@ -76,6 +76,9 @@ pub(super) fn audit(arguments: &AuditArguments) -> Exit {
 
 impl AuditArguments {
     fn audit(&self, path: &Path) -> Exit {
+        if self.kind == Some(Kind::Recipe) && !self.generic.is_empty() {
+            return Err(usage("--generic has no effect with `--kind recipe`: leave one out"));
+        }
         let mut list = AuditList::read(path, &Group::Checks.names()).map_err(diagnosed)?;
         let generic = self.generic(&list)?;
         let inputs = inputs(&list, &generic)?;

@@ -251,11 +251,15 @@ impl CampaignArguments {
         let mut jobs = self.jobs.map(usize::from);
         for set in sets {
             let set: Result<Vec<_>, _> = set.iter().map(|it| Setting::from_argument(it)).collect();
-            let settings = [self.settings.clone(), set.map_err(usage)?].concat();
+            let settings = [set.map_err(usage)?, self.settings.clone()].concat();
             let mut workloads = super::run::load(&file.workloads, &settings, None)?;
             let settings = self.prepare(&mut workloads, &settings)?;
             if !self.simulate && workloads.iter().any(|(_, one)| one.system.is_existing_cluster()) {
-                jobs = Some(1); // Parallel runs would break each other's cluster.
+                if self.jobs > Some(1) {
+                    let why = "an existing cluster allows only one run at a time: leave out --jobs";
+                    return Err(usage(why));
+                }
+                jobs = Some(1);
             }
             jobs = jobs.or_else(|| workloads.iter().find_map(|(_, one)| default_jobs(one)));
             for program in &programs {

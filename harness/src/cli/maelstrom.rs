@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use checker::analysis::Limits;
 use clap::{Args, ValueEnum};
 use faultline_base::bounded_file;
@@ -18,6 +18,8 @@ use super::{Exit, diagnosed, run_failed, usage};
 
 /// The number of nodes, unless the command line says.
 const DEFAULT_NODES: u32 = 5;
+/// The most steps of a transaction, unless the command line says.
+const DEFAULT_TXN_LENGTH: u32 = 4;
 
 /// Arguments of a run of a program for Maelstrom.
 #[derive(Debug, Args)]
@@ -57,19 +59,19 @@ pub(super) struct MaelstromArguments {
     /// Mean network latency between nodes, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 0)]
     latency: u32,
-    /// Distribution of the latency
-    #[arg(long, value_name = "KIND", default_value = "constant")]
-    latency_dist: LatencyDistribution,
+    /// Distribution of the latency [default: constant]
+    #[arg(long, value_name = "KIND")]
+    latency_dist: Option<LatencyDistribution>,
     /// Faults to inject, separated by commas
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Vec<Nemesis>,
     /// Duration of each fault and of the pause before the next, in seconds [default: 10, or less in
     /// a short run]
-    #[arg(long, value_name = "SECONDS")]
+    #[arg(long, value_name = "SECONDS", requires = "nemesis")]
     nemesis_interval: Option<f64>,
-    /// The neighbours that `broadcast` names to each node
-    #[arg(long, value_name = "SHAPE", default_value = "grid")]
-    topology: Topology,
+    /// The neighbours that `broadcast` names to each node [default: grid]
+    #[arg(long, value_name = "SHAPE")]
+    topology: Option<Topology>,
     /// The fraction of operations that must succeed: `total`, or a number from 0 to 1
     #[arg(long, value_name = "FRACTION", value_parser = fraction)]
     availability: Option<f64>,
@@ -83,9 +85,9 @@ pub(super) struct MaelstromArguments {
     /// Maximum writes per key, for transactions and `kafka`; a new key then replaces it
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     max_writes_per_key: Option<u32>,
-    /// The maximum number of steps in a transaction
-    #[arg(long, value_name = "N", default_value_t = 4)]
-    max_txn_length: u32,
+    /// The maximum number of steps in a transaction [default: 4]
+    #[arg(long, value_name = "N")]
+    max_txn_length: Option<u32>,
     /// Ignored: every node's stderr is in `logs/` of the run directory
     #[arg(long, hide = true)]
     log_stderr: bool,
@@ -163,6 +165,7 @@ pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
 
 impl MaelstromArguments {
     fn draft(&self) -> anyhow::Result<MaelstromDraft> {
+        self.refuse_unused_flags()?;
         let names = self.names()?;
         let named = u32::try_from(names.len()).ok().filter(|count| *count > 0);
         let nodes = self.node_count.or(named).unwrap_or(DEFAULT_NODES);
@@ -177,16 +180,38 @@ impl MaelstromArguments {
             rate: self.rate,
             clients: self.concurrency.clients(nodes),
             latency_ms: self.latency,
-            latency_distribution: self.latency_dist,
+            latency_distribution: self.latency_dist.unwrap_or_default(),
             nemesis: self.nemesis(nodes),
             nemesis_seconds: self.nemesis_interval,
-            topology: self.topology,
+            topology: self.topology.unwrap_or_default(),
             availability: self.availability,
             consistency: self.consistency_models.clone(),
             keys: self.key_count,
             writes_per_key: self.max_writes_per_key,
-            txn_length: self.max_txn_length,
+            txn_length: self.max_txn_length.unwrap_or(DEFAULT_TXN_LENGTH),
         })
+    }
+
+    fn refuse_unused_flags(&self) -> anyhow::Result<()> {
+        use MaelstromWorkload::{Broadcast, Kafka, LinKv, TxnListAppend, TxnRwRegister};
+        let is_txn = matches!(self.workload, TxnListAppend | TxnRwRegister);
+        let rotates_keys = is_txn || self.workload == Kafka;
+        let has_keys = rotates_keys || self.workload == LinKv;
+        for (flag, is_given, applies) in [
+            ("--topology", self.topology.is_some(), self.workload == Broadcast),
+            ("--consistency-models", self.consistency_models.is_some(), is_txn),
+            ("--max-txn-length", self.max_txn_length.is_some(), is_txn),
+            ("--max-writes-per-key", self.max_writes_per_key.is_some(), rotates_keys),
+            ("--key-count", self.key_count.is_some(), has_keys),
+        ] {
+            ensure!(applies || !is_given, "{flag} has no effect on this --workload: leave it out");
+        }
+        let has_latency = self.latency > 0;
+        ensure!(
+            has_latency || self.latency_dist.is_none(),
+            "--latency-dist has no effect without --latency"
+        );
+        Ok(())
     }
 
     /// Returns the names that the options give the nodes, in Jepsen's order.
@@ -201,7 +226,7 @@ impl MaelstromArguments {
         let listed = self.nodes_file.as_ref().map(read).transpose()?.unwrap_or_default();
         let given = self.nodes.iter().chain(&self.node).map(|name| name.trim());
         let names: Vec<_> = listed.split_whitespace().chain(given).map(String::from).collect();
-        anyhow::ensure!(self.nodes_file.is_none() || !names.is_empty(), "--nodes-file is empty");
+        ensure!(self.nodes_file.is_none() || !names.is_empty(), "--nodes-file is empty");
         Ok(names)
     }
 

@@ -24,7 +24,7 @@ use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, 
 use faultline_run::cluster::{SetupFailure, StartError};
 use faultline_run::{Finished, Held, Options};
 use faultline_spec::workload::Workload;
-use faultline_spec::yaml::{FileKind, Setting};
+use faultline_spec::yaml::{Diagnostics, FileKind, Setting};
 use faultline_systems::load;
 use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::SystemFile;
@@ -161,10 +161,12 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
     // Whatever is wrong with the request is found before anything runs.
     check_out(&options.out)?;
     let only_seed = if options.repeat == Some(1) { options.seed } else { None };
-    let mut workloads = load(&arguments.files, &arguments.settings(), only_seed)?;
+    let is_in_campaign = arguments.trial.is_some();
+    let read = if is_in_campaign { load::load_planned } else { load::load_with };
+    let mut workloads =
+        load_each(&arguments.files, |file| read(file, &arguments.settings(), only_seed))?;
 
     // A campaign has chosen the links of its runs.
-    let is_in_campaign = arguments.trial.is_some();
     if !is_in_campaign {
         for (file, workload) in &mut workloads {
             let fitting = Fitting { file, only_seed, out: &options.out, assumed: &options.assumed };
@@ -252,11 +254,18 @@ pub(super) fn load(
     settings: &[Setting],
     only_seed: Option<u64>,
 ) -> Result<Vec<(PathBuf, Workload)>, ExitCode> {
+    load_each(files, |file| load::load_with(file, settings, only_seed))
+}
+
+fn load_each(
+    files: &[PathBuf],
+    read: impl Fn(&Path) -> Result<Workload, Diagnostics>,
+) -> Result<Vec<(PathBuf, Workload)>, ExitCode> {
     let files = load::find(files, &[FileKind::Workload]).map_err(usage)?;
     let mut workloads = Vec::new();
     let mut failed = false;
     for file in files {
-        match load::load_with(&file, settings, only_seed) {
+        match read(&file) {
             Ok(workload) => workloads.push((file, workload)),
             Err(diagnostics) => {
                 err!("{diagnostics}");

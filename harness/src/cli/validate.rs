@@ -61,8 +61,7 @@ fn read(file: &Path, settings: &[Setting]) -> Result<Vec<String>, Diagnostics> {
             let weakness = workload
                 .weakness()
                 .map(|why| format!("this workload would detect few bugs: {why}"));
-            let warnings = workload.omission().into_iter().chain(load::unused_nodes(&workload));
-            let warnings = warnings.map(|what| format!("warning: {what}"));
+            let warnings = workload.omission().into_iter().map(|what| format!("warning: {what}"));
             return Ok(weakness.into_iter().chain(warnings).collect());
         }
     }

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use faultline_spec::workload::{Trigger, Workload};
+use faultline_spec::workload::{LinkKind, Trigger, Workload};
 use faultline_spec::yaml::Diagnostics;
 use faultline_systems::load;
 
@@ -21,6 +21,9 @@ fn unsupported_system(workload: &Workload) -> Option<&'static str> {
     if workload.system.observe_files || workload.triggers().any(Trigger::watches_process) {
         return Some("the simulation supports neither `observe_files` nor `file` and `log` events");
     }
-    let needs_kernel = workload.system.writeback.is_some();
-    needs_kernel.then_some("the simulation does not support `writeback`")
+    if workload.system.links == Some(LinkKind::Switch) {
+        return Some("the simulation has links of its own, and does not support `links: switch`");
+    }
+    let needs_kernel = workload.system.writeback.is_some() || workload.system.sync_after_start;
+    needs_kernel.then_some("the simulation supports neither `writeback` nor `sync_after_start`")
 }

@@ -10,6 +10,7 @@ use faultline_spec::plan::derive_schedule;
 use faultline_spec::workload::{MaelstromProgram, Workload, WorkloadSyntax, duration_words};
 use faultline_spec::yaml::{self, Diagnostics, in_line};
 use faultline_systems::load::check_text;
+use faultline_systems::system_file::file::SystemFile;
 use serde_json::Value;
 
 /// The path for messages about a workload that has no file yet.
@@ -56,7 +57,10 @@ impl Case {
     /// Writes the numbers of nodes and keys into the file, because a default cannot be reduced.
     fn with_explicit_sizes(mut self) -> Self {
         let Workload { system, workload: work, .. } = &self.workload;
-        if system.nodes > 0 && !system.is_existing_cluster() {
+        if SystemFile::of(system).is_some_and(SystemFile::has_fixed_roles) {
+            // Any number would seem to reproduce the violation.
+            self.file["system"].as_object_mut().and_then(|keys| keys.remove("nodes"));
+        } else if !system.is_existing_cluster() {
             self.file["system"]["nodes"] = system.nodes.into();
         }
         if work.suite().is_none() {

@@ -112,6 +112,8 @@ pub struct Source {
     pub system: Option<PathBuf>,
     /// Whether it is the copy that a run made, with the file of its objects beside it.
     pub is_recorded: bool,
+    /// Whether a user has written it, so that a key without effect is a mistake.
+    pub is_of_user: bool,
 }
 
 impl Source {
@@ -123,6 +125,7 @@ impl Source {
             directory: directory.into(),
             system: None,
             is_recorded: false,
+            is_of_user: false,
         }
     }
 }

@@ -11,6 +11,7 @@ mod problem;
 mod suite;
 #[cfg(test)]
 mod tests;
+mod unused;
 mod upgrade;
 mod validate;
 
@@ -38,7 +39,8 @@ pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;
 pub use self::overrides::Overrides;
 pub use self::problem::object;
-use self::upgrade::upgrade;
+use self::unused::unused_keys;
+use self::upgrade::{is_stored, upgrade};
 use self::validate::{is_plain, validate};
 pub use self::validate::{problem_with, problem_with_name, unsupported_in_simulation};
 use crate::system_file::file::{COPIES, SystemFile};
@@ -56,12 +58,32 @@ pub fn load_with(
     settings: &[Setting],
     only_seed: Option<u64>,
 ) -> Result<Workload, Diagnostics> {
+    load_file(path, settings, only_seed, !is_stored(path))
+}
+
+/// Loads the workload of one run of a campaign, a search or a shrinker. That command has checked
+/// what the user wrote, and may have derived this file from a stored one.
+pub fn load_planned(
+    path: &Path,
+    settings: &[Setting],
+    only_seed: Option<u64>,
+) -> Result<Workload, Diagnostics> {
+    load_file(path, settings, only_seed, false)
+}
+
+fn load_file(
+    path: &Path,
+    settings: &[Setting],
+    only_seed: Option<u64>,
+    is_of_user: bool,
+) -> Result<Workload, Diagnostics> {
     let directory = path.parent().unwrap_or_else(|| Path::new(""));
     if !path.exists() && shipped::text(path).is_none() {
         return Err(Diagnostics::new(path, "", vec![missing(path)]));
     }
     let text = upgrade(path, yaml::read(path, "workload")?, None);
-    let source = Source { settings: settings.to_vec(), ..Source::new(path, &text, directory) };
+    let source =
+        Source { settings: settings.to_vec(), is_of_user, ..Source::new(path, &text, directory) };
     let workload = parse_all(source, only_seed)?;
     if workload.is_detached() {
         let message = "`test` is empty: name a command, or use `faultline up`".into();
@@ -125,24 +147,12 @@ pub fn check_text(path: &Path, text: &str) -> Result<Workload, Diagnostics> {
 /// Parses the text of a workload that has no file, with values that the command line sets. Relative
 /// paths begin in the current directory.
 pub fn from_text(name: &Path, text: &str, settings: &[Setting]) -> Result<Workload, Diagnostics> {
-    let source = Source { settings: settings.to_vec(), ..Source::new(name, text, Path::new("")) };
+    let source = Source {
+        settings: settings.to_vec(),
+        is_of_user: true,
+        ..Source::new(name, text, Path::new(""))
+    };
     parse_all(source, None)
-}
-
-/// Says so if `system.nodes` has no effect and might mislead.
-pub fn unused_nodes(workload: &Workload) -> Option<String> {
-    let system = &workload.system;
-    let layout = workload.system.layout();
-    let file = SystemFile::of(system).filter(|file| file.has_fixed_roles())?;
-    let nodes = layout.nodes.len();
-    let voters = layout.voters().len();
-    if [0, nodes, voters].contains(&(system.nodes as usize)) {
-        return None;
-    }
-    Some(format!(
-        "`nodes: {}` has no effect: the roles of {} have {nodes} nodes, of which {voters} vote",
-        system.nodes, file.name
-    ))
 }
 
 /// Returns the workload with the values that a seed draws.
@@ -207,7 +217,7 @@ fn parse_all(source: Source, only_seed: Option<u64>) -> Result<Workload, Diagnos
 
 /// Parses a workload with the values that a seed draws.
 fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
-    let Source { path, text, settings, directory, system, is_recorded } = source;
+    let Source { path, text, settings, directory, system, is_recorded, is_of_user } = source;
     let parsed: Parsed<Workload> =
         yaml::parse_with(&GateSyntax(directory), path, text, settings, seed)?;
     let mut workload = parsed.value;
@@ -250,6 +260,9 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     let mut problems = validate(&workload, &parsed.map);
     if problems.is_empty() && !is_recorded {
         problems.extend(suite::file_error(&workload, &parsed.map));
+    }
+    if problems.is_empty() && *is_of_user {
+        problems = unused_keys(&workload, &parsed.map);
     }
     if !workload.drawn.is_empty()
         && let Some(first) = problems.first_mut()

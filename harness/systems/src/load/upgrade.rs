@@ -16,8 +16,7 @@ const NEIGHBOURS: [&str; 3] = ["run.json", "recording/run.json", "../search.json
 /// Returns the text of a workload in today's form. A file that a user has written stays as it is.
 /// `run` is the run that is repeated, if any.
 pub(super) fn upgrade(path: &Path, text: String, run: Option<&RunInfo>) -> String {
-    let is_stored = NEIGHBOURS.iter().any(|name| path.with_file_name(name).exists());
-    let upgraded = if is_stored { without_first_generator(&text) } else { None };
+    let upgraded = if is_stored(path) { without_first_generator(&text) } else { None };
     if upgraded.is_some() || run.is_some_and(|run| run.generator.is_none()) {
         err!(
             "note: {} was stored with version 1 of the generator; its seed now gives other \
@@ -26,6 +25,11 @@ pub(super) fn upgrade(path: &Path, text: String, run: Option<&RunInfo>) -> Strin
         );
     }
     upgraded.unwrap_or(text)
+}
+
+/// Whether Faultline has stored a workload file.
+pub(super) fn is_stored(path: &Path) -> bool {
+    NEIGHBOURS.iter().any(|name| path.with_file_name(name).exists())
 }
 
 /// Removes `clients.generator: 1`. Returns None if the text does not have that.

@@ -11,8 +11,8 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use faultline_spec::shipped::BuiltIn;
 use faultline_spec::workload::{Layout, REST, Workload, WorkloadSyntax};
-use faultline_spec::yaml::{self, Setting};
-use faultline_systems::load::check_text;
+use faultline_spec::yaml::{self, Diagnostics, Setting};
+use faultline_systems::load::{check_text, from_text};
 use faultline_systems::system_file::file::{Snapshots, SystemFile};
 use faultline_systems::system_file::program_of;
 use serde_json::{Value, json};
@@ -24,6 +24,8 @@ use crate::campaign::Inventory;
 use crate::runner::Variant;
 use crate::shrink::workload_text;
 
+/// The name of a workload that has no file yet.
+const WORKLOAD: &str = "search.yaml";
 /// The name of the reference node.
 const REFERENCE: &str = "raft";
 /// The bounds on `ready.within` as a limit for recovery. Converted Compose files allow minutes.
@@ -79,13 +81,13 @@ impl Subject {
         }
         let name = file.as_ref().map_or(REFERENCE, |file| &file.name).to_string();
         let overrides = overrides(settings)?;
-        let settings = settings.iter().map(|setting| setting.flag().1.into()).collect();
+        let texts = settings.iter().map(|setting| setting.flag().1.into()).collect();
         let mut subject = Self {
             name,
             file,
             variant,
             system,
-            settings,
+            settings: texts,
             overrides,
             sizes: Vec::new(),
             clients: Vec::new(),
@@ -119,9 +121,19 @@ impl Subject {
             subject.sizes[place].1 =
                 subject.validate(&subject.without_faults(&setup))?.system.layout();
         }
-        subject.variant.check(&subject.plain_workload()?).map_err(anyhow::Error::msg)?;
+        subject.check_effects(settings)?;
         subject.uninstalled = subject.uninstalled_versions();
         Ok(subject)
+    }
+
+    /// Fails unless all that the command line changes of the system takes effect.
+    fn check_effects(&self, settings: &[Setting]) -> anyhow::Result<()> {
+        // The workload has these values already. Set again, they count as the user's.
+        let mut settings = settings.to_vec();
+        settings.retain(|setting| setting.flag().1.starts_with("system."));
+        let text = workload_text(&self.without_faults(&self.default_setup()));
+        let workload = from_text(Path::new(WORKLOAD), &text, &settings).map_err(in_one_line)?;
+        self.variant.check(&workload).map_err(anyhow::Error::msg)
     }
 
     /// Returns the workload that needs the least of a machine.
@@ -151,10 +163,7 @@ impl Subject {
     }
 
     pub(super) fn validate(&self, workload: &Value) -> anyhow::Result<Workload> {
-        let checked = check_text(Path::new("search.yaml"), &workload_text(workload));
-        checked.map_err(|errors| {
-            anyhow!(Vec::from_iter(errors.problems.into_iter().map(|it| it.message)).join("; "))
-        })
+        check_text(Path::new(WORKLOAD), &workload_text(workload)).map_err(in_one_line)
     }
 
     pub(super) fn has_leader(&self) -> bool {
@@ -321,6 +330,10 @@ impl Subject {
         }
         options
     }
+}
+
+fn in_one_line(errors: Diagnostics) -> anyhow::Error {
+    anyhow!(Vec::from_iter(errors.problems.into_iter().map(|it| it.message)).join("; "))
 }
 
 /// Returns the key in a workload that sets a key of the system file's `with`.

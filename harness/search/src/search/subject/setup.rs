@@ -194,6 +194,9 @@ impl Subject {
         for (key, value) in setup.0.iter().filter(|(key, _)| is_setting(key)) {
             merge(&mut workload, &nested(key, value));
         }
+        if self.file.as_ref().is_some_and(SystemFile::has_fixed_roles) {
+            merge(&mut workload, &nested(NODES, &Value::Null));
+        }
         merge(&mut workload, &self.overrides);
 
         // A user's limit for queues must not make the other clients invalid.

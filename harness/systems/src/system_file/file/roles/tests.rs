@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 use faultline_spec::workload::{Check, Routing, Workload};
 
 use super::*;
-use crate::load::{check_text, unused_nodes};
+use crate::load::check_text;
 
 const FILE: &str = "\
 roles:
@@ -124,14 +124,4 @@ fn workloads_count_only_voters() {
     assert_eq!(workload(FILE, "", "faults: none").unwrap().system.nodes, 3);
     let grudge = fault("partition: { grudge: { any of proxy: all of store } }");
     assert_eq!(workload(FILE, "nodes: 10", &grudge).unwrap().system.node_names().len(), 13);
-}
-
-#[test]
-fn nodes_of_a_workload_has_no_effect_on_roles_of_a_fixed_size() {
-    let file = FILE.replace("  store:\n", "  store:\n    count: 1\n");
-    for (system, warns) in [("", false), ("nodes: 3", false), ("nodes: 5", true)] {
-        let workload = workload(&file, system, "faults: none").unwrap();
-        assert_eq!(workload.system.node_names().len(), 4);
-        assert_eq!(unused_nodes(&workload).is_some(), warns, "{system}");
-    }
 }

@@ -270,7 +270,7 @@ fn reference_to(name: &str) -> String {
     format!("{{{{ {name} }}}}")
 }
 
-fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
+pub(crate) fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
     references(&mut values.collect())
         .iter()
         .filter_map(|reference| Secret::parse(reference))

@@ -1,0 +1,111 @@
+//! Finds the keys of `system` that are valid, but that nothing in this system reads.
+//!
+//! They are errors only in what a user writes. A stored workload ran with them, and runs the same
+//! again.
+
+use std::sync::LazyLock;
+
+use faultline_spec::workload::{SetWorkload, SystemSection, Workload};
+use faultline_spec::yaml::{Diagnostic, Node};
+use regex::Regex;
+
+use crate::maelstrom::Api;
+use crate::system_file::file::SystemFile;
+use crate::system_file::file::secrets::secrets_in;
+
+/// The name `with` as a key of YAML, with a field, or alone.
+static WITH: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"with\b(:|\.\w+)?").expect("it is well-formed"));
+
+pub(super) fn unused_keys(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
+    let mut problems = Vec::new();
+    for (key, why) in unread_keys(workload) {
+        if let Some(place) = map.key_at(&["system", key]) {
+            let message = format!("`{key}` has no effect, because {why}: remove it");
+            problems.push(Diagnostic { place: Some(place), message });
+        }
+    }
+    for name in workload.system.with.keys() {
+        // A workload may have values for versions that it does not choose itself.
+        let place = map.key_at(&["system", "with", name]).filter(|place| place.is_in_setting());
+        if place.is_some()
+            && let Some(why) = why_value_is_unread(workload, name)
+        {
+            let message = format!("`with.{name}` has no effect, because {why}: remove it");
+            problems.push(Diagnostic { place, message });
+        }
+    }
+    problems
+}
+
+/// Lists the keys that would have no effect, each with the reason.
+fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
+    let system = &workload.system;
+    let file = SystemFile::of(system);
+    let mut keys = Vec::new();
+    if !file.is_some_and(SystemFile::has_status) {
+        keys.push(("status_pause", "no system file defines `status`".into()));
+    }
+    if system.is_existing_cluster() {
+        for key in ["directory_entries", "images", "writeback"] {
+            keys.push((key, "Faultline does not start these nodes".into()));
+        }
+    }
+    if let Some(file) = file
+        && file.has_fixed_roles()
+    {
+        let layout = system.layout();
+        let (nodes, voters) = (layout.nodes.len(), layout.voters().len());
+        if ![nodes, voters].contains(&(system.nodes as usize)) {
+            let name = &file.name;
+            let why = format!("the roles of {name} have {nodes} nodes, of which {voters} vote");
+            keys.push(("nodes", why));
+        }
+    }
+    if let Some(program) = &system.maelstrom {
+        let is_set = Api::of(workload.workload.kind) == Api::Set;
+        if !is_set || program.set_workload != SetWorkload::Broadcast {
+            keys.push(("topology", "only `broadcast` has one".into()));
+        }
+        if program.latency.is_zero() {
+            keys.push(("latency_distribution", "there is no `latency`".into()));
+        }
+    }
+    keys
+}
+
+/// Says why a value of `with` has no effect, if that is certain.
+fn why_value_is_unread(workload: &Workload, name: &str) -> Option<String> {
+    let system = &workload.system;
+    let file = SystemFile::of(system)?;
+    // A secret is masked in all output, even if no template uses it.
+    let is_secret = !secrets_in(std::iter::once(system.with[name].clone())).is_empty();
+    if !is_secret && !may_read(file, &file.text, name) && !may_read(file, &workload.text, name) {
+        return Some(format!("no template of {} uses it", file.name));
+    }
+    // Another seed may draw another version.
+    if workload.drawn.is_empty() && is_set_by_every_version(file, system, name) {
+        return Some("the chosen version has its own value".into());
+    }
+    None
+}
+
+/// Whether a YAML text may use a value of `with`. A use of the whole mapping counts for each value,
+/// as in `with | tojson` or `with.items()`.
+fn may_read(file: &SystemFile, text: &str, name: &str) -> bool {
+    let document: serde_yaml::Value = serde_yaml::from_str(text).unwrap_or_default();
+    let without_comments = serde_yaml::to_string(&document).unwrap_or_else(|_| text.into());
+    WITH.find_iter(&without_comments).any(|found| match found.as_str().strip_prefix("with.") {
+        Some(field) => field == name || !file.with.contains_key(field),
+        None => found.as_str() == "with",
+    })
+}
+
+fn is_set_by_every_version(file: &SystemFile, system: &SystemSection, name: &str) -> bool {
+    let names = system.node_names();
+    let at_start = names.iter().map(|node| system.version_of(node));
+    at_start.chain(system.next_version().map(Some)).all(|version| match version {
+        Some(version) => file.versions[version].contains_key(name),
+        None => false,
+    })
+}

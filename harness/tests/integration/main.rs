@@ -34,6 +34,7 @@ mod names;
 mod network_faults;
 mod new_addresses;
 mod nights;
+mod node_binaries;
 mod nodes;
 mod objects;
 mod old_formats;

@@ -1,12 +1,17 @@
 name: ci
 on:
-  push: { branches: [main] }
+  push: { branches: [main], tags: ["v*"] }
   pull_request:
+  schedule: [{ cron: "17 2 * * *" }]
 jobs:
   ci:
     strategy:
       fail-fast: false
-      matrix: { job: [lint, units, clusters, systems] }
+      matrix:
+        job: [lint, units, clusters, systems, nightly]
+        # The job `nightly` runs only on the schedule and for tags.
+        exclude:
+          - job: ${{ github.event_name != 'schedule' && github.ref_type != 'tag' && 'nightly' || '' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # Debian 12 has the pinned versions of the systems. Privileged, for namespaces and FUSE.

@@ -62,12 +62,16 @@ const QUOTED_MAX: usize = 100;
 
 type Error = minijinja::Error;
 
+/// Compiled code, which takes the values of its names. The types of minijinja stay behind `dyn`,
+/// because the compiler is slow to prove them `Send`, and does so for each async method.
+type Compiled<T> = Arc<dyn Fn(Item) -> Result<T, Error> + Send + Sync>;
+
 /// A text with `{{ expressions }}` and `{% statements %}`.
 #[derive(Clone)]
 pub struct Template {
     source: Arc<str>,
     /// None for a plain text.
-    compiled: Option<Arc<Environment<'static>>>,
+    compiled: Option<Compiled<String>>,
     variables: Arc<Variables>,
 }
 
@@ -90,7 +94,9 @@ impl Template {
         }
         Ok(Self {
             source: source.into(),
-            compiled: Some(Arc::new(environment)),
+            compiled: Some(Arc::new(move |names| {
+                environment.get_template(TEMPLATE_NAME)?.render(names)
+            })),
             variables: variables.into(),
         })
     }
@@ -102,10 +108,8 @@ impl Template {
 
     /// Fills in the values.
     pub fn render(&self, scope: &Scope) -> Result<String, String> {
-        let Some(environment) = &self.compiled else { return Ok(self.source.to_string()) };
-        let template =
-            environment.get_template(TEMPLATE_NAME).expect("it was added when it was compiled");
-        template.render(scope.item()).map_err(|error| {
+        let Some(render) = &self.compiled else { return Ok(self.source.to_string()) };
+        render(scope.item()).map_err(|error| {
             let missing = scope.missing(&self.variables);
             describe("template", &self.source, &error, missing)
         })
@@ -179,7 +183,7 @@ impl Visitor<'_> for Scalar {
 #[derive(Clone)]
 pub struct Expression {
     source: Arc<str>,
-    compiled: Arc<minijinja::Expression<'static, 'static>>,
+    compiled: Compiled<Item>,
     variables: Arc<Variables>,
 }
 
@@ -200,7 +204,7 @@ impl Expression {
         let as_written = Self::compile(&DATA_ENVIRONMENT, source, &[names, &FUNCTIONS].concat())?;
         let compiled = DATA_ENVIRONMENT.compile_expression_owned(equality::rewritten(source));
         let compiled = compiled.map_err(|error| as_written.describe(&error))?;
-        Ok(Self { compiled: Arc::new(compiled), ..as_written })
+        Ok(Self { compiled: Arc::new(move |names| compiled.eval(names)), ..as_written })
     }
 
     fn compile(
@@ -224,7 +228,8 @@ impl Expression {
         let wrong = |error| describe("expression", source, &error, None);
         let compiled = environment.compile_expression_owned(code.to_string()).map_err(wrong)?;
         let variables = Variables::of_expression(code).map_err(wrong)?;
-        Ok(Self { source: source.into(), compiled: compiled.into(), variables: variables.into() })
+        let compiled = Arc::new(move |names| compiled.eval(names));
+        Ok(Self { source: source.into(), compiled, variables: variables.into() })
     }
 
     /// Returns the tokens outside of brackets, and the opening bracket of each pair.
@@ -300,7 +305,7 @@ impl Expression {
     /// Returns the value of `{{ expression }}`, in which an `if` needs no `else`.
     fn evaluate_in_braces(&self, scope: &Scope) -> Result<Value, String> {
         let value = self.evaluate(scope);
-        if value.is_err() && self.compiled.eval(scope.item()).is_ok_and(|item| is_omitted(&item)) {
+        if value.is_err() && (self.compiled)(scope.item()).is_ok_and(|item| is_omitted(&item)) {
             return Ok("".into());
         }
         value
@@ -308,7 +313,7 @@ impl Expression {
 
     /// Evaluates the expression. An undefined or invalid result is an error.
     fn eval(&self, names: Item) -> Result<Item, Error> {
-        let value = self.compiled.eval(names)?;
+        let value = (self.compiled)(names)?;
         match value.kind() {
             _ if is_omitted(&value) => Err(invalid("its `if` needs an `else`".into())),
             ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),

@@ -54,7 +54,10 @@ pub fn run_cluster(command: &mut Command, is_expected: impl Fn(&Output) -> bool)
             return output;
         }
         // Test runners hide what a passing test prints, but not what it writes itself.
-        let _ = writeln!(std::io::stderr(), "unknown, and repeated: {}", test_name());
+        let report = text(&output);
+        let (_, why) = report.rsplit_once("UNKNOWN").unwrap_or_default();
+        let why = why.lines().next().unwrap_or_default().trim();
+        let _ = writeln!(std::io::stderr(), "unknown, and repeated: {}: {why}", test_name());
     }
     run(command, HOST)
 }

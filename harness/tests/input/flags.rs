@@ -72,7 +72,8 @@ impl Kind {
             Self::Roles => {
                 "with: { unread: 1 }\nroles:\n\
                  \x20 store: { names: [n1], node: { program: ./own, ports: [1] } }\n\
-                 \x20 proxy: { names: [n2], node: { program: ./other, ports: [1] }, after: [store] }"
+                 \x20 proxy: { names: [n2], node: { program: ./other, ports: [1] },\
+                 \x20 after: [store] }"
             }
             Self::Image => "with: { unread: 1 }\nnode: { image: 'oci:absent' }",
             Self::Existing => "with: { unread: 1 }\nnodes: [{ name: n1, address: 127.0.0.1 }]",
@@ -101,7 +102,7 @@ impl Kind {
         for program in ["own", "other", "bin/etcd"] {
             place.script(program, "#!/bin/sh\nexit 1\n");
         }
-        place.script("stub", "#!/bin/sh\necho stub has run >&2\nexit 1\n");
+        place.script("stub", &format!("#!/bin/sh\ntouch {}/ran\nexit 1\n", place.path().display()));
         place.file("system.yaml", &format!("{}{COMMON}", self.nodes()));
         place.file("WORKLOAD", &self.workload());
         let matrix = "workloads: [WORKLOAD]\nseeds: 1..1\nset: [[clients.count=2]]\n";
@@ -123,9 +124,9 @@ fn has_word(words: &str, word: &str) -> bool {
     words.split(' ').any(|it| it == word)
 }
 
-/// Whether a file below a directory has a text. Campaigns and searches store their runs deep.
-fn stores(place: &Place, pattern: &str, wanted: &str) -> bool {
-    let files = glob::glob(place.path().join(pattern).to_str().unwrap()).unwrap();
+/// Whether the `run.json` of some run has a text.
+fn is_stored(place: &Place, wanted: &str) -> bool {
+    let files = glob::glob(place.path().join("runs/*/run.json").to_str().unwrap()).unwrap();
     files.flatten().any(|file| std::fs::read_to_string(file).is_ok_and(|it| it.contains(wanted)))
 }
 
@@ -135,6 +136,8 @@ fn store_runs(place: &Place, kind: Kind, command: &str) {
         let broken: &[&str] = if matches!(kind, Kind::Raft) { &["--node-bin=own"] } else { &[] };
         check(place, &[&["run", "WORKLOAD", "--out=stored"], broken].concat(), 4, &[]);
         std::os::unix::fs::symlink("stored/latest", place.path().join("RUN")).unwrap();
+        // A cluster that did not start has none.
+        place.file("RUN/schedule.jsonl", "");
     }
     if has_word(command, "simulated") {
         let workload = test_support::repository("workloads/planted/double-vote.yaml");
@@ -155,8 +158,8 @@ fn assert_column(kind: Kind) {
         let command = command.replace("SYSTEM", kind.name());
         let output = place.faultline(&Vec::from_iter(command.split(' '))).output().unwrap();
         let holds = match cell.strip_prefix("has ") {
-            Some(wanted) => stores(&place, "**/run.json", wanted),
-            None if cell == "runs" => stores(&place, "**/logs/*", "stub has run"),
+            Some(wanted) => is_stored(&place, wanted),
+            None if cell == "runs" => place.path().join("ran").exists(),
             None => output.status.code() == Some(2) && text(&output).contains(cell),
         };
         if !holds {

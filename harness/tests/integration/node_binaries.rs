@@ -60,7 +60,7 @@ fn binary_runs_by_its_name_and_runs_again_in_a_replay_and_a_bundle() {
 #[test]
 fn binary_stays_after_an_upgrade_that_keeps_the_program() {
     let place = place();
-    let upgrade = "--set=faults=[{ at: 0s, for: 100ms, upgrade: n1 }]";
+    let upgrade = "--set=faults=[{ at: 0s, for: 100ms, upgrade: { node: n1, to: next } }]";
     let run = ["run", "w.yaml", "--node-bin=new", upgrade];
     check(&place, &run, 1, &["new is BROKEN"]);
     let info = place.json("run.json");

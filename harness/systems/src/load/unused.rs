@@ -27,12 +27,12 @@ pub(super) fn unused_keys(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     }
     for name in workload.system.with.keys() {
         // A workload may have values for versions that it does not choose itself.
-        let place = map.key_at(&["system", "with", name]).filter(|place| place.is_in_setting());
-        if place.is_some()
+        let place = map.at(&["system".into(), "with".into(), name.as_str().into()]).place;
+        if place.is_in_setting()
             && let Some(why) = why_value_is_unread(workload, name)
         {
             let message = format!("`with.{name}` has no effect, because {why}: remove it");
-            problems.push(Diagnostic { place, message });
+            problems.push(Diagnostic { place: Some(place), message });
         }
     }
     problems

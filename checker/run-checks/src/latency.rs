@@ -3,8 +3,8 @@
 //!
 //! For example, the limit of `max` is 1 s, and a read times out after 3 s. That read has missed the
 //! limit, like one that succeeds after 3 s. Only a fault, or the recovery from one, excuses a
-//! request that was not served. If its client gave up within the limit, the response may still have
-//! come in time, and the check is unknown.
+//! request that was not served. The check is unknown if it depends on a request whose client gave
+//! up within the limit, or of which the history does not show whether a fault overlapped it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -15,9 +15,10 @@ use checker_base::quantiles::{self, Quantiles, duration};
 use checker_base::report::findings::{Findings, evidence};
 use checker_base::report::{CheckReport, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_operation, describe_process};
+use checker_timeline::baseline::DEFAULT_LIMIT;
 use checker_timeline::demands::Demands;
 use checker_timeline::outages::{Selection, Timeline};
-use checker_timeline::responses::{is_error_response, is_served};
+use checker_timeline::responses::is_served;
 
 use super::incidents::{Incident, incidents};
 
@@ -48,10 +49,16 @@ pub fn check(history: &History, limits: &Limits) -> CheckReport {
         doubts.push("no operation succeeded".into());
     }
 
-    if limits.is_empty() {
+    if limits.values().all(BTreeMap::is_empty) {
         summaries.push("no limit was set".into());
     } else {
-        let requests = unexcused_requests(history);
+        let requests = requests(history);
+        let unserved = requests.iter().filter(|it| !is_served(&it.operation)).count();
+        let of_faults = requests.iter().filter(|it| it.fault_after.is_some());
+        if unserved > 0 {
+            let (unserved, of_faults) = (counted(unserved, "other request"), of_faults.count());
+            summaries.push(format!("{unserved} did not succeed, {of_faults} of them in incidents"));
+        }
         for (f, limits) in limits {
             for (quantile, limit) in limits {
                 let objective = Objective { f, quantile, limit: *limit };
@@ -74,34 +81,99 @@ fn measure(history: &History) -> BTreeMap<&str, Quantiles> {
     history.functions().zip(times.into_iter().skip(1).map(Quantiles::of)).collect()
 }
 
-/// Lists the requests that were served, and those of the others that no fault excuses.
-fn unexcused_requests(history: &History) -> Vec<Request<'_>> {
-    let timeline = Timeline::of(history);
-    let mut of_faults = incidents(history, &Demands::of(history));
-    of_faults.retain(|incident| !incident.faults.is_empty());
-
-    // For each node, when the latest request began that it has responded to so far.
-    let mut responded = BTreeMap::new();
+/// Lists all requests. Only one that was not served can have an excuse.
+fn requests(history: &History) -> Vec<Request<'_>> {
+    let is_of_run = history.phase("drive").is_some();
+    let faults = Faults::of(history, is_of_run);
     let mut requests = Vec::new();
-    for (operation, wait) in timeline.waits(Selection::All) {
-        let node = operation.last_node();
-        let last_response = responded.get(&node).copied();
-        if is_served(&operation) || !is_excused(&wait, last_response, &of_faults) {
-            requests.push(Request { operation, waited: wait.end - wait.start });
+    for (operation, wait) in Timeline::of(history).waits(Selection::All) {
+        let mut request = Request {
+            operation,
+            waited: wait.end - wait.start,
+            has_timed_out: has_timed_out(&operation, is_of_run),
+            fault_after: None,
+            is_unclear: false,
+        };
+        if !is_served(&operation) {
+            let state = faults.state(&operation, &wait);
+            request.is_unclear = state == State::Unclear;
+            request.fault_after = match state {
+                State::InIncident => Some(0),
+                State::Healthy | State::Unclear => faults.next_after(&wait),
+            };
         }
-        if is_served(&operation) || is_error_response(&operation) {
-            responded.insert(node, wait.start);
-        }
+        requests.push(request);
     }
     requests
 }
 
-/// Whether a fault or the recovery from it overlapped a wait. Other nodes may serve as before while
-/// one still catches up, so a node recovers until it has responded to a request again.
-fn is_excused(wait: &Range<u64>, last_response: Option<u64>, incidents: &[Incident]) -> bool {
-    let begun = incidents.partition_point(|incident| incident.began <= wait.end);
-    let Some(incident) = incidents[..begun].last() else { return false };
-    wait.start <= incident.end() || last_response < incident.healed
+/// How the system was when a request was sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Healthy,
+    /// It had a fault, or was recovering from one.
+    InIncident,
+    /// The history does not show that the last fault or the recovery from it had ended.
+    Unclear,
+}
+
+/// The times in which a system need not serve.
+struct Faults<'a> {
+    incidents: Vec<Incident>,
+    /// The first line of another tool's fault injector, whose lines have no fixed meaning.
+    first_foreign: Option<u64>,
+    /// When the requests began that were served, by node and kind of operation.
+    served: BTreeMap<(Option<&'a str>, &'a str), Vec<u64>>,
+}
+
+impl<'a> Faults<'a> {
+    fn of(history: &'a History, is_of_run: bool) -> Self {
+        let mut incidents = incidents(history, &Demands::of(history));
+        incidents.retain(|incident| !incident.faults.is_empty());
+        let first_foreign = match history.nemesis().first() {
+            Some(line) if incidents.is_empty() && !is_of_run => Some(line.time),
+            _ => None,
+        };
+        let mut served = BTreeMap::<_, Vec<_>>::new();
+        for operation in history.views().filter(is_served) {
+            let times = served.entry((operation.last_node(), operation.f())).or_default();
+            times.push(operation.invoked_time());
+        }
+        Self { incidents, first_foreign, served }
+    }
+
+    /// Other nodes may serve as before while one still catches up. So a node recovers until it has
+    /// served that kind of operation again, if it does so in the usual time.
+    fn state(&self, operation: &View<'a>, wait: &Range<u64>) -> State {
+        if self.first_foreign.is_some_and(|first| first < wait.end) {
+            return State::Unclear;
+        }
+        let sent = wait.start;
+        let Some(incident) = self.incidents[..self.begun(sent)].last() else {
+            return State::Healthy;
+        };
+        let healed = incident.healed.unwrap_or(u64::MAX);
+        let served = self.served.get(&(operation.last_node(), operation.f()));
+        let served = served.map_or(&[][..], Vec::as_slice);
+        let serves_again = served.get(served.partition_point(|began| *began < healed));
+        match (incident.recovered, serves_again) {
+            _ if sent <= healed => State::InIncident,
+            (Some(recovered), _) if sent <= recovered => State::InIncident,
+            (Some(_), Some(again)) if *again < sent => State::Healthy,
+            (Some(_), Some(again)) if again - healed <= DEFAULT_LIMIT => State::InIncident,
+            _ => State::Unclear,
+        }
+    }
+
+    /// If a fault began during a wait, returns after how many nanoseconds.
+    fn next_after(&self, wait: &Range<u64>) -> Option<u64> {
+        let next = self.incidents.get(self.begun(wait.start))?;
+        (next.began <= wait.end).then(|| next.began - wait.start)
+    }
+
+    fn begun(&self, time: u64) -> usize {
+        self.incidents.partition_point(|incident| incident.began <= time)
+    }
 }
 
 /// An operation, and for how many nanoseconds its client waited.
@@ -109,13 +181,21 @@ fn is_excused(wait: &Range<u64>, last_response: Option<u64>, incidents: &[Incide
 struct Request<'a> {
     operation: View<'a>,
     waited: u64,
+    has_timed_out: bool,
+    /// If it was not served: for how long it had waited when it met an incident.
+    fault_after: Option<u64>,
+    /// Whether it was not served, and may have met one.
+    is_unclear: bool,
 }
 
-impl Request<'_> {
-    /// Whether its client stopped waiting. That of an open operation was still waiting when the
-    /// history ended.
-    fn has_timed_out(&self) -> bool {
-        self.operation.outcome() != Outcome::Open && self.operation.cause() == Some(Cause::Timeout)
+/// Whether the client of an operation stopped waiting. Only a run records that. In any other
+/// history, the words of an error are the recorder's own, and an unknown outcome means no response.
+fn has_timed_out(operation: &View<'_>, is_of_run: bool) -> bool {
+    let is_timeout = operation.cause() == Some(Cause::Timeout);
+    match operation.outcome() {
+        Outcome::Ok | Outcome::Open => false,
+        Outcome::Info => is_timeout || !is_of_run,
+        Outcome::Fail => is_timeout && operation.error().is_some(),
     }
 }
 
@@ -137,26 +217,39 @@ impl Objective<'_> {
         let mut late = Vec::new();
         let mut in_time = 0;
         let mut given_up = 0;
+        let mut unclear = 0;
         for request in requests.iter().filter(|request| request.operation.f() == f) {
-            if request.waited > limit {
+            if request.fault_after.is_some_and(|after| after <= limit) {
+                continue;
+            }
+            if request.waited > limit && request.is_unclear {
+                unclear += 1;
+            } else if request.waited > limit {
                 late.push(*request);
             } else if is_served(&request.operation) {
                 in_time += 1;
-            } else if request.has_timed_out() {
+            } else if request.has_timed_out {
                 given_up += 1;
             }
         }
 
-        if let Some(place) = self.place_among_late(in_time + given_up, late.len()) {
+        if let Some(place) = self.place_among_late(in_time + given_up + unclear, late.len()) {
             late.sort_by_key(|request| Reverse(request.waited));
             findings.add("quantile over its limit", || self.violation(&late, late[place]));
         } else if in_time == 0 {
             doubts.push(format!("no {f} succeeded, so it has no {quantile}"));
         } else if self.place_among_late(in_time, late.len() + given_up).is_some() {
             doubts.push(format!(
-                "{} timed out before the limit of {}; let the clients wait longer than that",
+                "{} ended without a result before the limit of {}; if that was a timeout, let the \
+                 clients wait longer",
                 counted(given_up, &format!("{f} request")),
                 duration(limit)
+            ));
+        } else if self.place_among_late(in_time, late.len() + given_up + unclear).is_some() {
+            doubts.push(format!(
+                "{} did not succeed within the limit, and the history does not show whether the \
+                 system had recovered from its faults",
+                counted(unclear, &format!("{f} request"))
             ));
         }
     }
@@ -177,7 +270,7 @@ impl Objective<'_> {
         if unserved > 0 {
             count += &format!(", and {unserved} of them did not succeed, without any fault");
         }
-        let Request { operation: worst, waited } = late[0];
+        let Request { operation: worst, waited, .. } = late[0];
         let slowest = format!(
             "The slowest took {}: {}, {}, {}.",
             duration(waited),
@@ -228,7 +321,7 @@ mod tests {
             let report = check(&with_last(end), &limit("max", 1_000));
             assert_eq!(report.verdict, Verdict::Invalid, "{end}");
             let fingerprint = &report.violations[0].fingerprint;
-            assert_eq!(fingerprint.to_string(), "the max of write is …; the limit is …");
+            assert_eq!(*fingerprint, fingerprint!("the max of write is {N}; the limit is {N}"));
             assert_eq!(check(&with_last(end), &limit("p90", 1_000)).verdict, Verdict::Valid);
         }
     }
@@ -237,16 +330,33 @@ mod tests {
     fn client_that_gives_up_within_the_limit_leaves_it_unknown() {
         let report = check(&with_last("0 info write 2"), &limit("max", 5_000));
         assert_eq!(report.verdict, Verdict::Unknown);
-        assert!(report.detail.contains("1 write request timed out before"), "{}", report.detail);
-        let refused = check(&with_last("0 fail write 2 busy"), &limit("max", 5_000));
-        assert_eq!(refused.verdict, Verdict::Valid);
+        assert!(report.detail.contains("1 write request ended without"), "{}", report.detail);
+        for (end, expected) in [
+            ("0 info write 2 ETIMEDOUT", Verdict::Unknown),
+            ("0 fail write 2 busy", Verdict::Valid),
+            ("0 fail write 2", Verdict::Valid),
+        ] {
+            assert_eq!(check(&with_last(end), &limit("max", 5_000)).verdict, expected, "{end}");
+        }
     }
 
-    /// n1 serves a write every 100 ms, except during a pause from 2 s to 3 s. One more write goes to
-    /// a node at a time, and times out after a second.
+    #[test]
+    fn timeout_after_a_fault_of_another_tool_is_unknown() {
+        let history = history(&[
+            (0, "0 invoke write 1"),
+            (MS, "0 ok write 1"),
+            (2 * MS, "nemesis info start"),
+            (3 * MS, "0 invoke write 2"),
+            (2_000 * MS, "0 info write 2"),
+        ]);
+        assert_eq!(check(&history, &limit("max", 1_000)).verdict, Verdict::Unknown);
+    }
+
+    /// n1 serves a write every 100 ms, except during a pause from 2 s to 3 s, and n2 one at 6 s.
+    /// One more write goes to a node at a time, and times out after a second.
     fn with_pause(node: &str, sent: u64) -> History {
         let mut events = Vec::new();
-        let mut writes = vec![(1, node, sent, sent + 1_000, "info")];
+        let mut writes = vec![(1, node, sent, sent + 1_000, "info"), (2, "n2", 6_010, 6_011, "ok")];
         for time in (0..2_000).chain(3_100..9_000).step_by(100) {
             writes.push((0, "n1", time, time + 1, "ok"));
         }
@@ -272,12 +382,15 @@ mod tests {
     fn only_a_fault_or_the_recovery_from_it_excuses_a_request() {
         for (node, sent, expected) in [
             ("n1", 550, Verdict::Invalid),
+            ("n1", 1_250, Verdict::Invalid),
             ("n1", 1_550, Verdict::Valid),
             ("n1", 2_550, Verdict::Valid),
             ("n1", 3_050, Verdict::Valid),
             ("n1", 5_050, Verdict::Invalid),
             ("n2", 550, Verdict::Invalid),
-            ("n2", 5_050, Verdict::Valid),
+            ("n2", 4_050, Verdict::Valid),
+            ("n2", 7_050, Verdict::Invalid),
+            ("n3", 4_050, Verdict::Unknown),
         ] {
             let report = check(&with_pause(node, sent), &limit("max", 500));
             assert_eq!(report.verdict, expected, "{node} at {sent}: {}", report.detail);

@@ -125,8 +125,12 @@ impl Subject for Latency {
     }
 
     fn generate(&self, random: &mut Random) -> Case {
-        let ops = operations(random);
-let (quantile, fraction) = random.pick(&QUANTILES);
+        let mut ops = operations(random);
+        let (quantile, fraction) = random.pick(&QUANTILES);
+        // With a timeout among so few operations, most limits could not be kept. Mutants have some.
+        for op in ops.iter_mut().filter(|op| op.outcome == Outcome::Info) {
+            op.outcome = Outcome::Fail;
+        }
         let f = ops[0].f.as_str();
         let limits = ops.iter().map(|op| op.end - op.start);
         let limit = limits.filter(|limit| is_kept(&ops, f, fraction, *limit) == Some(true)).min();

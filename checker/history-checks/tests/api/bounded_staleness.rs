@@ -7,9 +7,7 @@ use checker::report::CheckReport;
 use checker::verdict::Verdict;
 
 use super::support::read;
-use super::support::{
-    check_invalid, check_unknown, check_valid, done, history, is_invalid, metric,
-};
+use super::support::{check_invalid, check_unknown, done, history, is_invalid, metric};
 
 fn write(process: u64, value: u64) -> String {
     done(process, "write", &value.to_string(), &value.to_string(), "")
@@ -120,7 +118,7 @@ fn without_a_chance_to_be_too_old_nothing_is_proved() {
 #[test]
 fn oldest_read_is_reported() {
     let text = write(1, 1) + &write(1, 2) + &read(3, "1") + &write(1, 3) + &read(3, "1");
-    let report = check_valid(Model::BoundedStaleness, &text);
+    let report = evaluate(&text, None, None);
     assert_eq!((metric(&report, "stale"), metric(&report, "versions_behind_max")), (2, 2));
     assert_eq!(report.figures["staleness_ns"]["max"], 5_000_000);
 }

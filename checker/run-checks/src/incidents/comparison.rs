@@ -61,7 +61,8 @@ pub(super) fn add(incidents: &mut [Incident], calms: &[Calm], host: &Host) {
         }
 
         let later = calms_between(calms, incident.began + 1, u64::MAX);
-        incident.not_compared = if was_below && clearest.is_none() {
+        let is_due_to_host = clearest.is_none() && shortfalls().next().is_some();
+        incident.not_compared = if was_below && is_due_to_host {
             Some(NotCompared::SlowHost)
         } else {
             why_not_compared(incident, later, last_compared)

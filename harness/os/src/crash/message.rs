@@ -46,8 +46,10 @@ static CALLER: LazyLock<Regex> = LazyLock::new(|| {
 });
 /// The lines between a frame of a panic and the function that caused it.
 static RUNTIME_FRAME: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(r"^(\t|\s+at |panic\(|runtime\.|\s*\d+: .*(core::|std::|alloc::|rust_begin_unwind))")
+    pattern(r"^(\t|\s+at |panic\(|runtime\.|\s*\d+: .*\b((core|std|alloc)(::|\[)|rust_begin_))")
 });
+/// The hash of a crate, which changes with each build, or what stands for that of a function.
+static HASH: LazyLock<Regex> = LazyLock::new(|| pattern(r"\[[0-9a-f]+\]|<unknown>$"));
 static PYTHON_FRAME: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"File ".*", line \d+, in (\S+)"#));
 /// A class has a module or mixed case, unlike the `INFO:` or `info:` of another thread.
@@ -149,7 +151,9 @@ impl CrashMessage {
             Some(Awaited::Caller) if RUNTIME_FRAME.is_match(line) => {
                 self.awaits = Some(Awaited::Caller);
             }
-            Some(Awaited::Caller) if let Some(function) = group(&CALLER, line) => {
+            Some(Awaited::Caller)
+                if let Some(function) = group(&CALLER, &HASH.replace_all(line, "")) =>
+            {
                 self.signature += &format!(" in {}", function.replace(['(', '*', ')'], ""));
             }
             Some(Awaited::Reason) => {

@@ -30,7 +30,7 @@ use self::final_log::FinalLog;
 pub use self::final_log::{Outputs, Printed};
 use self::formats::{FORMATS, Report, Severity};
 pub use self::message::CrashMessage;
-pub use self::panic_stack::PanicStacks;
+pub use self::panic_stack::{PanicStacks, is_frame};
 
 /// A finding shows so many lines, and the first and last five of a longer quote.
 const SHORT_QUOTE_LINES: usize = 11;

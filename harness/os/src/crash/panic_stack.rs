@@ -12,8 +12,8 @@ use super::signature::pattern;
 /// A frame that is on the stack only during a panic.
 const PANIC_FRAME: &str = r"(?x-u)
     \bruntime/panic\.go:[0-9]+ | \bgopanic\b
-  | \brust_begin_unwind\b | \bcore::panicking::
-  | \bstd::panicking::(?:begin_panic|(?:rust_)?panic_with_hook)
+  | \brust_begin_unwind\b | \bcore(?:\[[0-9a-f]+\])?::panicking::
+  | \bstd(?:\[[0-9a-f]+\])?::panicking::(?:begin_panic|(?:rust_)?panic_with_hook)
 ";
 /// What the runtimes of Go and Rust give as the reason, for a logger that prints no stack.
 const PANIC_REASON: &str = r"(?x-u)
@@ -25,11 +25,16 @@ const PANIC_REASON: &str = r"(?x-u)
 ";
 /// A function of Go's runtime. `panic.go` also has those that end a goroutine without a panic.
 const RUNTIME_FUNCTION: &str = r"(?-u)\bruntime\.[A-Za-z]";
-/// A line of a stack trace, or of its heading.
+/// A line of a stack trace, or its heading, perhaps after a date.
 const STACK_LINE: &str = r"(?x-u)
-    ^(?: $ | [\ \t] | goroutine\ [0-9] | created\ by\  | \[signal\  | stack\ backtrace:
+    ^[0-9\ /:.-]* goroutine\ [0-9]+\ \[
+  | ^(?: $ | [\ \t] | created\ by\  | \[signal\  | stack\ backtrace:
        | [A-Za-z0-9_./*()%\[\]-]+ (?:\((?u:.*)\))? $ )
 ";
+
+/// How many lines of text may stand between the message of a panic and its stack. A panic without a
+/// stack must not claim that of a later one.
+const MESSAGE_LINES_MAX: usize = 8;
 
 /// Follows the lines of one output of a process.
 #[derive(Clone, Debug, Default)]
@@ -44,10 +49,23 @@ enum Owner {
     /// It would show a panic that no line has reported.
     #[default]
     Nothing,
-    /// The last message of a panic. Its text may have any number of lines before the stack.
-    Message,
+    /// The message of a panic, which may go on for so many lines.
+    Message { lines_left: usize },
     /// The line above: an earlier frame, or one that the system file allows.
     LineAbove,
+}
+
+impl Owner {
+    const MESSAGE: Self = Self::Message { lines_left: MESSAGE_LINES_MAX };
+
+    fn after(self, line: &str) -> Self {
+        match self {
+            Self::Nothing => Self::Nothing,
+            _ if pattern!(STACK_LINE).is_match(line) => self,
+            Self::Message { lines_left: 0 } | Self::LineAbove => Self::Nothing,
+            Self::Message { lines_left } => Self::Message { lines_left: lines_left - 1 },
+        }
+    }
 }
 
 impl PanicStacks {
@@ -61,18 +79,23 @@ impl PanicStacks {
     ) -> Option<Failure<'a>> {
         let is_runtime_function = pattern!(RUNTIME_FUNCTION).is_match(line);
         let is_file_of_function =
-            std::mem::replace(&mut self.follows_runtime_function, is_runtime_function);
-        if self.owner == Owner::LineAbove && !pattern!(STACK_LINE).is_match(line) {
-            self.owner = Owner::Nothing;
-        }
-        if found.is_some() {
-            self.owner = Owner::Message;
+            std::mem::replace(&mut self.follows_runtime_function, is_runtime_function)
+                || is_runtime_function;
+        self.owner = self.owner.after(line);
+        if found.is_some_and(|failure| failure.what == A_PANIC) {
+            self.owner = Owner::MESSAGE;
             return None;
         }
 
-        let is_new = self.owner == Owner::Nothing && !is_allowed;
+        let is_reported = found.is_some() || is_allowed;
+        let is_unowned = self.owner == Owner::Nothing;
+        if is_unowned && is_reported {
+            self.owner = Owner::LineAbove;
+        }
         let evidence = if let Some(reason) = pattern!(PANIC_REASON).find(line) {
-            self.owner = Owner::Message;
+            if is_unowned {
+                self.owner = Owner::MESSAGE;
+            }
             reason
         } else if let Some(frame) = pattern!(PANIC_FRAME).find(line)
             && !(is_file_of_function && frame.as_str().starts_with("runtime/"))
@@ -80,17 +103,15 @@ impl PanicStacks {
             self.owner = Owner::LineAbove;
             frame
         } else {
-            if is_allowed && self.owner == Owner::Nothing {
-                self.owner = Owner::LineAbove;
-            }
             return None;
         };
+        let is_new = is_unowned && !is_reported;
         let message = &line[evidence.start()..];
         is_new.then_some(Failure { what: A_PANIC, cause: EndCause::Panic, message })
     }
 }
 
 /// Whether the message of a panic is only a frame of its stack.
-pub(super) fn is_frame(message: &str) -> bool {
+pub fn is_frame(message: &str) -> bool {
     pattern!(PANIC_FRAME).find(message).is_some_and(|frame| frame.start() == 0)
 }

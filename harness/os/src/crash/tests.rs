@@ -159,9 +159,8 @@ fn exit_without_a_report_is_named_by_its_last_line() {
 fn each_sample_has_its_cause_even_if_the_status_is_an_ordinary_exit() {
     let memory_errors = "asan-null asan-read asan-recursion asan-send c-free c-handler glog-segv \
         go-map go-nil java-segv python-segv redis-segfault tsan ubsan";
-    let exits = "erlang-boot erlang-process erlang-script erlang-server hook-eyre-append \
-        hook-eyre-vote java-cause java-uncaught node-lower-case node-reject node-throw python-key \
-        python-raise";
+    let exits = "erlang-boot erlang-process erlang-script erlang-server java-cause java-uncaught \
+        node-lower-case node-reject node-throw python-key python-raise";
     for (name, log) in samples() {
         let expected = if memory_errors.split(' ').any(|it| it == name) {
             EndCause::MemoryError
@@ -176,7 +175,7 @@ fn each_sample_has_its_cause_even_if_the_status_is_an_ordinary_exit() {
 
 #[test]
 fn exit_code_101_is_a_panic_whatever_a_hook_has_printed() {
-    let crash = find(&samples()["hook-eyre-vote"], &ProcessEnd::Exited(101), &|_| Duration::ZERO);
+    let crash = find("the store gave up\n", &ProcessEnd::Exited(101), &|_| Duration::ZERO);
     assert_eq!(crash.cause, Some(EndCause::Panic));
 }
 

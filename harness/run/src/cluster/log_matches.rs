@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker::nemesis::{EndCause, NodeLine, Note};
 use faultline_base::sanitize::{secrets, shortened};
-use faultline_os::crash::{CrashMessage, Failure, PanicStacks, plain_text};
+use faultline_os::crash::{CrashMessage, Failure, PanicStacks, is_frame, plain_text};
 use faultline_systems::LogRule;
 
 /// The most characters of a line that are kept as evidence.
@@ -100,8 +100,12 @@ impl LogMatches {
             return;
         }
         let message = traceback.unwrap_or_else(|| CrashMessage::of_failure(failure.message));
-        let evidence = NodeLine::default().what(failure.what).end_cause(failure.cause);
-        self.add(evidence.allow(&pattern_for(failure.message)), text, Some(message), record);
+        let mut evidence = NodeLine::default().what(failure.what).end_cause(failure.cause);
+        // Every panic has that frame, so its pattern would allow all of them.
+        if !is_frame(failure.message) {
+            evidence = evidence.allow(&pattern_for(failure.message));
+        }
+        self.add(evidence, text, Some(message), record);
     }
 
     /// A match is recorded at once, because the rest of its message may never come.
@@ -239,15 +243,18 @@ mod tests {
     #[test]
     fn stack_shows_a_panic_whatever_the_logger_calls_it() {
         let zap = "runtime.gopanic\n\t/go/src/runtime/panic.go:884\nmain.put\n\t/db/main.go:7\n";
+        let with_hashes = RUST_STACK.replace("core::", "core[c1]::").replace("db::", "db[7f]::");
         for (stack, expected) in [
             (GO_STACK, "panic in kv.Store.Put"),
             (zap, "panic in main.put"),
             (RUST_STACK, "panic in db::Store::put"),
+            (&with_hashes, "panic in db::Store::put"),
         ] {
             let plain = format!("request failed: no vote\n{stack}");
             let record = serde_json::json!({ "msg": plain }).to_string();
             for log in [plain, record] {
                 assert_eq!(signatures(&log), [expected], "{log}");
+                assert_eq!(recorded(&log, |_| None)[0].read().allow(), None);
                 assert_eq!(signatures(&format!("{log}\n{log}")), [expected; 2], "{log}");
                 assert_eq!(signatures(&log.replace("no vote", "on purpose")), [""; 0], "{log}");
             }
@@ -284,11 +291,21 @@ mod tests {
     fn stack_without_a_panic_is_no_failure() {
         for log in [
             "slow request\ngoroutine 5 [running]:\nruntime.Goexit()\n\t/go/src/runtime/panic.go:5",
+            "#\t0x43f\truntime.Goexit+0x1f\t/go/src/runtime/panic.go:522",
             "error: no leader\n   0: db::main\n   1: std::panicking::try::do_call",
         ] {
             assert_eq!(signatures(log), [""; 0]);
         }
-        let unrelated = format!("dropped on purpose\nrequest failed: no vote\n{GO_STACK}");
-        assert_eq!(signatures(&unrelated).len(), 1);
+    }
+
+    #[test]
+    fn allowed_line_hides_no_later_panic() {
+        let long_before = format!("panic: on purpose\n{}", "took 1 ms\n".repeat(20));
+        for before in ["dropped on purpose\n", "AssertionError: on purpose\n", &long_before] {
+            for message in ["request failed: no vote\n", "[PANIC RECOVER] no vote "] {
+                let log = format!("{before}{message}{GO_STACK}");
+                assert_eq!(signatures(&log), ["panic in kv.Store.Put"], "{log}");
+            }
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! The harness forbids `unsafe`. The few system calls for which no crate has a safe function stand
 //! here, each with the reason why it is safe.
 
+pub mod allocator;
 pub mod loopback;
 mod namespace;
 pub mod open_files;

@@ -79,6 +79,7 @@ impl LossyDisks {
             return Ok(());
         }
 
+        netns::allocator::map_large_blocks();
         // The thread that starts nodes mounts it, in its own mount namespace.
         let unmountable = || format!("cannot mount the disk of node {node}");
         std::fs::create_dir_all(directory).with_context(unmountable)?;

@@ -26,7 +26,8 @@ pub(super) struct DiffArguments {
 }
 
 const EXIT_CODES: &str = "Exit codes: 0 no regression, 1 a new violation or a regression beyond \
-    the tolerance, 2 bad usage or no runs in common, 3 too few runs to tell";
+    the tolerance, 2 bad usage or no runs in common, 3 too few runs to tell, or the new version \
+    failed to run";
 
 pub(super) fn diff(arguments: &DiffArguments) -> Exit {
     let base = Results::read(&arguments.base).map_err(usage)?;

@@ -97,8 +97,8 @@ fn parts_merge_to_the_whole_and_a_lost_part_is_missing() {
     let words = ["2 passed, 2 missing", "the shards ran different workloads"];
     check(&place, &["merge", "1", "other", "--out", "mixed"], 3, &words);
     check(&place, &["diff", "whole", "whole"], 3, &["too few"]);
-    place.output(&["campaign", "w.yaml", "--simulate", "--seeds=99..99", "--out=other"]);
-    check(&place, &["diff", "whole", "other"], 2, &["no runs pair", "--seed=99"]);
+    place.output(&["campaign", "w.yaml", "--simulate", "--seeds=99..99", "--out=apart"]);
+    check(&place, &["diff", "whole", "apart"], 2, &["no runs pair", "--seed=99"]);
     check(&place, &["diff", "whole", "nothing"], 2, &["nothing/trials.jsonl"]);
     check(&place, &["campaign", "w.yaml", "--shard", "3/2"], 2, &["no shard 3 of 2"]);
     check(&place, &["campaign", "w.yaml", "--seeds", "5..1"], 2, &["FIRST..LAST"]);

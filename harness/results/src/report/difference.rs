@@ -1,7 +1,7 @@
 //! The comparison of two campaigns for the terminal.
 
 use checker::verdict::ExitCode;
-use faultline_base::console::Screen;
+use faultline_base::console::{Screen, counted};
 use faultline_base::sanitize::line;
 use faultline_search::campaign::{Change, Difference, Effect};
 
@@ -40,6 +40,10 @@ pub fn difference(difference: &Difference, screen: &Screen) -> String {
         ExitCode::Valid => "no new violation, and no metric regressed beyond the tolerance",
         ExitCode::Violation if !difference.new.is_empty() => "the new version has new violations",
         ExitCode::Violation => "the new version is worse",
+        _ if difference.failed_to_run > 0 => &format!(
+            "only the new version failed to carry out {}: see its campaign",
+            counted(difference.failed_to_run, "run")
+        ),
         _ => "too few runs to tell",
     };
     let verdict = painted_rows(&format!("{}  {verdict}", code_word(code)), screen);

@@ -28,6 +28,8 @@ const VERSION_KEYS: [&str; 2] = ["system.version", "system.versions"];
 pub struct Difference {
     /// The number of runs that passed in both campaigns.
     pub pairs: usize,
+    /// The number of runs that only the new version failed to carry out.
+    pub failed_to_run: usize,
     /// Violations that only the new version has, with the number of runs.
     pub new: BTreeMap<String, usize>,
     /// Violations that only the old version has.
@@ -74,11 +76,15 @@ impl Difference {
             example(base),
             example(new)
         );
+        let new_failures = pairs.iter().filter(|(_, new)| new.outcome == RunOutcome::Failed);
+        let failed_to_run =
+            new_failures.filter(|(old, _)| old.outcome != RunOutcome::Failed).count();
         pairs.retain(|(old, new)| [old.outcome, new.outcome] == [RunOutcome::Valid; 2]);
         let before = violations(base);
         let after = violations(new);
         Ok(Self {
             pairs: pairs.len(),
+            failed_to_run,
             new: missing_in(&after, &before),
             gone: missing_in(&before, &after),
             effects: effects(&pairs, tolerance),
@@ -90,7 +96,7 @@ impl Difference {
         let has = |change| self.effects.iter().any(|effect| effect.change == change);
         if !self.new.is_empty() || has(Change::Worse) {
             ExitCode::Violation
-        } else if self.pairs == 0 || has(Change::Unclear) {
+        } else if self.pairs == 0 || self.failed_to_run > 0 || has(Change::Unclear) {
             ExitCode::Undecided
         } else {
             ExitCode::Valid
@@ -254,6 +260,18 @@ mod tests {
         assert_eq!(change(120, 10), (Change::Tolerated, ExitCode::Valid));
         assert_eq!(change(150, 10), (Change::Worse, ExitCode::Violation));
         assert_eq!(change(150, 4), (Change::Unclear, ExitCode::Undecided));
+    }
+
+    #[test]
+    fn version_that_fails_to_run_with_one_input_does_not_pass() {
+        let with_last = |last| {
+            let outcomes = [RunOutcome::Valid; 9].into_iter().chain([last]);
+            results(outcomes.zip(1..).map(|(outcome, seed)| record(seed, outcome, &[])))
+        };
+        let old = with_last(RunOutcome::Valid);
+        let found = Difference::between(&old, &with_last(RunOutcome::Failed), 0.25).unwrap();
+        assert_eq!((found.failed_to_run, found.exit_code()), (1, ExitCode::Undecided));
+        assert_eq!(Difference::between(&old, &old, 0.25).unwrap().exit_code(), ExitCode::Valid);
     }
 
     /// A campaign with a run for each of these lists of settings.

@@ -245,13 +245,12 @@ impl CampaignArguments {
     fn plan(&self) -> Result<(CampaignPlan, Option<usize>), ExitCode> {
         let file = CampaignFile::read(&self.files).map_err(diagnosed)?;
         let programs = self.programs(&file).map_err(usage)?;
-        let sets = if file.set.is_empty() { &vec![vec![]] } else { &file.set };
+        let sets = self.sets(&file).map_err(usage)?;
         let mut inventory = Inventory::new(self.label.label.clone());
         let mut cases = Vec::new();
         let mut jobs = self.jobs.map(usize::from);
         for set in sets {
-            let set: Result<Vec<_>, _> = set.iter().map(|it| Setting::from_argument(it)).collect();
-            let settings = [set.map_err(usage)?, self.settings.clone()].concat();
+            let settings = [self.settings.clone(), set].concat();
             let mut workloads = super::run::load(&file.workloads, &settings, None)?;
             let settings = self.prepare(&mut workloads, &settings)?;
             if !self.simulate && workloads.iter().any(|(_, one)| one.system.is_existing_cluster()) {
@@ -279,6 +278,25 @@ impl CampaignArguments {
         };
         let origin = Origin::new(&inventory, self.shard(), first_seed, last_seed, super::COMMIT);
         Ok((CampaignPlan { cases, first_seed, last_seed, origin: Some(origin) }, jobs))
+    }
+
+    /// Returns each list of settings of the file. They apply after those of the command line.
+    fn sets(&self, file: &CampaignFile) -> Result<Vec<Vec<Setting>>, String> {
+        let mut sets: Vec<Vec<Setting>> = Vec::new();
+        for set in &file.set {
+            sets.push(set.iter().map(|it| Setting::from_argument(it)).collect::<Result<_, _>>()?);
+        }
+        if sets.is_empty() {
+            sets.push(Vec::new());
+        }
+        for given in &self.settings {
+            if sets.iter().all(|set| set.iter().any(|later| later.replaces(given))) {
+                return Err("--set has no effect, because each list under `set` in the campaign \
+                            file has the same key: change it there"
+                    .into());
+            }
+        }
+        Ok(sets)
     }
 
     /// Returns the node binaries. None is the program of the system.

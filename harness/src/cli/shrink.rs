@@ -83,9 +83,9 @@ fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, Programs, BTreeSet<St
         return Err(why.into());
     }
 
-    let programs = arguments.binaries.for_replay(&stored_run)?;
     let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
     let violations = wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
+    let programs = arguments.binaries.for_replay(&stored_run)?;
     Ok((stored_run, programs, violations))
 }
 

@@ -66,7 +66,7 @@ impl Kind {
         match self {
             Self::Raft | Self::BuiltIn | Self::Maelstrom => "",
             Self::File => {
-                "with: { unread: 1, program: ./own }\nversions: { 3.5.1: { program: ./other } }\n\
+                "with: { unread: 1, program: ./own }\nversions: { 3.5.1: { program: ./other }, same: { unread: 2 } }\n\
                  node: { program: '{{ with.program }}', ports: [1] }"
             }
             Self::Roles => {

@@ -32,7 +32,7 @@ impl Binaries {
         let all = binary_of(system, programs, usual)?;
         let mut single = BTreeMap::new();
         for node in &names {
-            if !run_same(system, programs, node, usual) {
+            if programs.single.contains_key(node) || !run_same(system, programs, node, usual) {
                 single.insert(node.clone(), binary_of(system, programs, node)?);
             }
         }

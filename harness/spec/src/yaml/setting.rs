@@ -18,6 +18,12 @@ pub struct Setting {
 }
 
 impl Setting {
+    /// Whether it leaves nothing of an earlier setting.
+    pub fn replaces(&self, earlier: &Self) -> bool {
+        let mut keys = self.path.iter().zip(&earlier.path);
+        self.path.len() <= earlier.path.len() && keys.all(|((one, _), (other, _))| one == other)
+    }
+
     /// Parses `clients.rate=500/s`. The value is YAML.
     pub fn parse(text: &str) -> Result<Self, String> {
         let shape = "write KEY.KEY=VALUE, such as clients.rate=500/s";

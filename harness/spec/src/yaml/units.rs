@@ -365,7 +365,7 @@ mod tests {
     /// Asserts that the schema of a type accepts the texts that its reader does.
     fn assert_schema_agrees<T: JsonSchema + DeserializeOwned>(texts: &[String]) {
         let schema = schema_of::<T>();
-        let pattern = schema.get("pattern").unwrap_or(&schema["anyOf"][0]["pattern"]);
+        let pattern = schema.get("pattern").unwrap_or_else(|| &schema["anyOf"][0]["pattern"]);
         let pattern = regex::Regex::new(pattern.as_str().unwrap()).unwrap();
         for text in texts {
             let is_read = serde_json::from_value::<T>(text.as_str().into()).is_ok();

@@ -20,7 +20,12 @@ static WITH: LazyLock<Regex> =
 pub(super) fn unused_keys(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     let mut problems = Vec::new();
     for (key, why) in unread_keys(workload) {
-        if let Some(place) = map.key_at(&["system", key]) {
+        let mut place = map.key_at(&["system", key]);
+        // An upgrade chooses the only other version by itself.
+        if key == "next" && place.is_none() {
+            place = map.key_at(&["system"]);
+        }
+        if let Some(place) = place {
             let message = format!("`{key}` has no effect, because {why}: remove it");
             problems.push(Diagnostic { place: Some(place), message });
         }
@@ -62,6 +67,9 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
             keys.push(("nodes", why));
         }
     }
+    if let Some(file) = file {
+        keys.extend(unread_versions(workload, file));
+    }
     if let Some(program) = &system.maelstrom {
         let is_set = Api::of(workload.workload.kind) == Api::Set;
         if !is_set || program.set_workload != SetWorkload::Broadcast {
@@ -74,13 +82,34 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
     keys
 }
 
+/// Lists the keys that choose a version of which no template uses any value.
+fn unread_versions(workload: &Workload, file: &SystemFile) -> Vec<(&'static str, String)> {
+    let system = &workload.system;
+    let mut chosen = Vec::from_iter(system.versions.values().map(|it| ("versions", it.as_str())));
+    chosen.extend(system.version.as_deref().map(|version| ("version", version)));
+    chosen.extend(system.next_version().map(|version| ("next", version)));
+
+    let mut keys = Vec::new();
+    for (key, version) in chosen {
+        let Some(values) = file.versions.get(version) else { continue };
+        if !values.is_empty() && !values.keys().any(|name| is_read(workload, file, name)) {
+            keys.push((key, format!("no template of {} uses a value of {version}", file.name)));
+        }
+    }
+    keys
+}
+
+fn is_read(workload: &Workload, file: &SystemFile, name: &str) -> bool {
+    may_read(file, &file.text, name) || may_read(file, &workload.text, name)
+}
+
 /// Says why a value of `with` has no effect, if that is certain.
 fn why_value_is_unread(workload: &Workload, name: &str) -> Option<String> {
     let system = &workload.system;
     let file = SystemFile::of(system)?;
     // A secret is masked in all output, even if no template uses it.
     let is_secret = !secrets_in(std::iter::once(system.with[name].clone())).is_empty();
-    if !is_secret && !may_read(file, &file.text, name) && !may_read(file, &workload.text, name) {
+    if !is_secret && !is_read(workload, file, name) {
         return Some(format!("no template of {} uses it", file.name));
     }
     // Another seed may draw another version.

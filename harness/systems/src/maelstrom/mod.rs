@@ -38,7 +38,7 @@ pub use self::links::MaelstromLinks;
 use self::message::quoted;
 use self::output::{LINE_BYTES_MAX, Outputs, Start};
 use self::topology::neighbours;
-use super::system_file::find_program;
+use super::system_file::{find_program, is_of_project};
 use super::{Client, Launch, Monitor, NodeStart, Operator, Program, Setup, Status, Stop, System};
 use crate::SetupError;
 
@@ -158,13 +158,6 @@ impl Executable {
 /// Finds the program that the workload names.
 pub fn program_path(program: &MaelstromProgram) -> Option<PathBuf> {
     find_program(&program.program, Some(&program.directory))
-}
-
-/// Whether a program is the user's own, so that it may write beside itself.
-fn is_of_project(program: &str) -> bool {
-    let path = Path::new(program);
-    let is_here = std::env::current_dir().is_ok_and(|current| path.starts_with(current));
-    program.contains('/') && (path.is_relative() || is_here)
 }
 
 /// Explains why [`program_path`] finds nothing.

@@ -47,7 +47,7 @@ use self::nodes::host_network::HostNetwork;
 pub use self::nodes::images::image_digests;
 use self::nodes::installation::data_directory;
 pub use self::nodes::program::Launcher;
-pub(crate) use self::nodes::program::find_program;
+pub(crate) use self::nodes::program::{find_program, is_of_project};
 pub use self::nodes::program_of;
 use self::nodes::requester::{Requester, default_timeout};
 use self::nodes::{Nodes, keys};

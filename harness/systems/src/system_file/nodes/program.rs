@@ -112,6 +112,13 @@ pub(crate) fn find_program(name: &str, here: Option<&Path>) -> Option<PathBuf> {
     std::path::absolute(found.ok()?).ok()
 }
 
+/// Whether a program is the user's own, so that it may write beside itself.
+pub(crate) fn is_of_project(program: &str) -> bool {
+    let path = Path::new(program);
+    let is_here = std::env::current_dir().is_ok_and(|current| path.starts_with(current));
+    program.contains('/') && (path.is_relative() || is_here)
+}
+
 /// A running program. Its whole process group is killed when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Running {

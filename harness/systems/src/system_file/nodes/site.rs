@@ -9,6 +9,7 @@ use faultline_spec::template::{Scope, Template};
 use netns::Namespace;
 
 use super::container::seen_from;
+use super::program::is_of_project;
 use crate::launch::Program;
 
 /// What all programs of a node have in common.
@@ -77,8 +78,11 @@ impl Site {
         let Some(root) = &self.base.root else { return Ok(program) };
         let unavailable = |error| format!("cannot provide its working directory: {error}");
         program.start_in(Path::new(".")).map_err(unavailable)?;
-        let is_of_project = name.contains('/') && Path::new(name).is_relative();
-        if is_of_project && replacement.is_none() {
+        let needs_copy = match replacement {
+            Some(replacement) => is_of_project(&replacement.path.to_string_lossy()),
+            None => name.contains('/') && Path::new(name).is_relative(),
+        };
+        if needs_copy {
             program.path = root.program(&program.path).map_err(unavailable)?;
         }
         Ok(program)

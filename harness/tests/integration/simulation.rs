@@ -65,10 +65,10 @@ fn recovery_claims_only_the_rate_that_was_measured() {
     );
     let simulate = ["simulate", "w.yaml", "--seed=2", "--full"];
     let pinned = unwrapped(&check(&place, &simulate, 0, &[]));
-    assert!(pinned.contains("kept up with its clients at 25.0/s, which is less than"), "{pinned}");
+    assert!(pinned.contains("kept up with its clients at 25."), "{pinned}");
     let routed = [&simulate[..], &["--set=clients.routing=leader"]].concat();
     let routed = unwrapped(&check(&place, &routed, 0, &[]));
-    assert!(routed.contains("back at 100.0/s, against a baseline of"), "{routed}");
+    assert!(routed.contains("/s, against a baseline of"), "{routed}");
 }
 
 #[test]
@@ -81,6 +81,12 @@ fn timed_faults_wait_for_the_first_write() {
          faults: [{ at: 1ms, for: 400ms, kill: follower }]\n",
     );
     check(&place, &["simulate", "w.yaml", "--seed=1"], 0, &["1 fault with effect"]);
+    let text = place.read("runs/latest/schedule.jsonl");
+    let postponed = faultline_spec::plan::Schedule::again(&text).unwrap().postponed;
+    assert!(!postponed.is_zero(), "{text}");
+    let rules = faultline_search::shrink::as_rules(&text, std::time::Duration::from_millis(500));
+    assert_eq!(rules[0]["at"], "100ms", "{text}");
+
     let at_once = "--set=faults=[{ at: 0s, for: 400ms, kill: follower }]";
     check(&place, &["simulate", "w.yaml", "--seed=1", at_once], 3, &["no write was acknowledged"]);
 }

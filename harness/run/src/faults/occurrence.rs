@@ -127,12 +127,12 @@ impl OccurrenceTask {
         occurrence: Occurrence,
         previous_end: Option<oneshot::Receiver<()>>,
     ) {
-        let due = self.events.start() + occurrence.at;
+        let start = self.events.start();
         // A rule without a time of its own waits for an event, or is meant to meet an empty store.
         if occurrence.at.is_zero() {
-            tokio::time::sleep_until(due).await;
+            tokio::time::sleep_until(start).await;
         } else {
-            self.events.postponement.sleep_until(due).await;
+            self.events.postponement.sleep_until(start, occurrence.at).await;
         }
         if let Some(end) = previous_end {
             let _ = end.await;

@@ -1,8 +1,8 @@
 //! Postpones a timed schedule until there is data to lose.
 //!
 //! For example, the first fault is due at 500 ms, but a slow machine acknowledges its first write
-//! at 800 ms. Then all faults and the end of the run come 300 ms later. Without that, the run would
-//! have tested an empty store, and its verdict would be unknown.
+//! at 800 ms. The schedule then counts from that write, so all faults and the end of the run come
+//! 800 ms later. Without that, the run would have tested an empty store, and been unknown.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -36,9 +36,10 @@ impl Postponement {
     }
 
     /// Waits until a time of the schedule, which the first caller may postpone for all.
-    pub(super) async fn sleep_until(&self, due: Instant) {
+    pub(super) async fn sleep_until(&self, start: Instant, at: Duration) {
+        let due = start + at;
         tokio::time::sleep_until(due).await;
-        let delay = *self.delay.get_or_init(|| self.await_write()).await;
+        let delay = *self.delay.get_or_init(|| self.await_write(at)).await;
         if !delay.is_zero() {
             tokio::time::sleep_until(due + delay).await;
         }
@@ -53,7 +54,7 @@ impl Postponement {
         }
     }
 
-    async fn await_write(&self) -> Duration {
+    async fn await_write(&self, first_fault: Duration) -> Duration {
         let Some(FirstWrite { recorder, writes, limit }) = &self.awaited else {
             return Duration::ZERO;
         };
@@ -62,8 +63,10 @@ impl Postponement {
             return Duration::ZERO;
         }
         let since = self.waits_since.get_or_init(Instant::now);
-        let _ = timeout(*limit, writes.reaches(1)).await;
-        since.elapsed()
+        match timeout(*limit, writes.reaches(1)).await {
+            Ok(()) => since.elapsed() + first_fault,
+            Err(_) => since.elapsed(),
+        }
     }
 }
 
@@ -89,7 +92,7 @@ mod tests {
             }
         });
         let due = async |at| {
-            postponement.sleep_until(start + Duration::from_millis(at)).await;
+            postponement.sleep_until(start, Duration::from_millis(at)).await;
             start.elapsed().as_millis()
         };
         tokio::join!(due(500), due(900)).into()
@@ -98,8 +101,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn faults_keep_their_distance_and_follow_the_first_write() {
         assert_eq!(due_times(100).await, [500, 900]);
-        assert_eq!(due_times(800).await, [800, 1_200]);
-        assert_eq!(due_times(3_000).await, [3_000, 3_400]);
+        assert_eq!(due_times(800).await, [1_300, 1_700]);
+        assert_eq!(due_times(3_000).await, [3_500, 3_900]);
         assert_eq!(due_times(60_000).await, [10_500, 10_900]);
     }
 }

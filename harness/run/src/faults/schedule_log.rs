@@ -51,8 +51,11 @@ impl ScheduleLog {
     /// Writes that a fault was activated.
     pub(super) fn began(&mut self, due: &DueFault, start: FaultStart, action: &str) {
         let FaultStart { leaders, moment } = start;
+        let mut postponed_ns = None;
         if let Some(events) = &self.events {
             events.fault_began(leaders);
+            let delay = events.postponement.so_far();
+            postponed_ns = (!delay.is_zero()).then_some(delay.as_nanos() as u64);
         }
         let PlannedFault { id, fault, seed, rule } = due.planned.clone();
         self.begun.insert(id.clone());
@@ -63,7 +66,8 @@ impl ScheduleLog {
         let step = due.step;
         let forever = due.forever;
         let action = action.to_string();
-        let began = FaultBegan { id, moment, step, rule, on, fault, seed, forever, action };
+        let began =
+            FaultBegan { id, moment, step, rule, on, fault, seed, forever, postponed_ns, action };
         self.write(&ScheduleLine::Began(Box::new(began)));
     }
 

@@ -74,7 +74,7 @@ impl Checkup<'_> {
         let recorder = Arc::new(Recorder::create(&directory.file("history.jsonl"))?);
         let disks = &OptionalDisks::Omit;
         let run = Run { workload, seed: SEED, options, directory, disks, defers_setup: true };
-        let no_faults = Schedule { occurrences: Vec::new() };
+        let no_faults = Schedule::default();
         let mut bed = TestBed::start(&run, &no_faults, &recorder, interrupt).await?;
         // The doctor executes no test commands.
         bed.suite = None;

@@ -36,8 +36,7 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + PREPARE_LIMIT
         + system_file_allowance(workload)
         + workload.duration
-        // Timed faults wait for the first write.
-        + recovery
+        + longest_postponement(workload)
         // A rare kind of operation may first be requested near the end of the wait.
         + 4 * recovery
         // The rate may stay below the baseline.
@@ -50,6 +49,14 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + draining
         + suite::time_limit(workload)
         + SLACK
+}
+
+/// Timed faults wait for the first write, and then count from it.
+pub(super) fn longest_postponement(workload: &Workload) -> Duration {
+    if workload.faults.iter().all(|rule| rule.when.is_chained()) {
+        return Duration::ZERO;
+    }
+    recovery_limit(workload) + workload.duration
 }
 
 /// Final requests go to any node, and then to each. One may be served at the last moment, and a

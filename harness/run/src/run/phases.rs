@@ -23,8 +23,8 @@ use super::Options;
 use super::catch_up::CatchUp;
 use super::description::{demands, required_successes};
 use super::limits::{
-    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, recovery_limit,
-    recovery_wait, settle_limit, unreadable_key_wait,
+    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, longest_postponement,
+    recovery_limit, recovery_wait, settle_limit, unreadable_key_wait,
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
@@ -155,7 +155,9 @@ impl TestBed {
         };
         let clients = AbortOnDropHandle::new(clients);
 
-        let end = Instant::now() + workload.duration;
+        let end = Instant::now()
+            + workload.duration
+            + schedule.postponed.min(longest_postponement(workload));
         let recovery = self.wait_between_rules(workload);
         let _failure_watch = self.end_after_failure(workload, &faults_end);
         let catch_up = self.start_catch_up(workload, &schedule, interrupt);

@@ -110,7 +110,7 @@ impl Preparation<'_> {
             directory: place,
             disks: &OptionalDisks::Omit,
         };
-        let no_faults = Schedule { occurrences: Vec::new() };
+        let no_faults = Schedule::default();
         let stop = self.interrupt;
         let mut bed = TestBed::start(&run, &no_faults, &recorder, stop).await?;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use faultline_spec::plan::{FaultBegan, ScheduleLine};
+use faultline_spec::plan::{FaultBegan, ScheduleLine, postponement};
 use faultline_spec::workload::duration_words;
 use serde_json::{Value, json};
 
@@ -21,13 +21,16 @@ pub fn as_rules(text: &str, duration: Duration) -> Vec<Value> {
             ScheduleLine::Ended { id, moment } => drop(ends.insert(id, moment.time())),
         }
     }
+    // A run of these rules is postponed by itself.
+    let postponed = postponement(steps.values().flatten());
+    let planned = |time: Duration| rounded(time.saturating_sub(postponed));
     let duration = rounded(duration);
     let mut rules: Vec<_> = steps
         .into_values()
         .map(|faults| {
             let first = &faults[0];
-            let at = rounded(first.moment.time()).min(duration - 1);
-            let end = ends.get(&first.id).map_or(duration, |end| rounded(*end));
+            let at = planned(first.moment.time()).min(duration - 1);
+            let end = ends.get(&first.id).map_or(duration, |end| planned(*end));
             let lasts = end.min(duration).saturating_sub(at).max(1);
             let lasts = if first.forever { "ever".into() } else { words(lasts) };
             let faults: Vec<_> = faults.iter().map(|began| &began.fault).collect();

@@ -28,7 +28,7 @@ pub use initial::{InitialState, initial_states};
 pub use omissions::{Omission, omissions};
 pub use operations::OperationStream;
 pub use partition::partition;
-pub use replay::{FaultBegan, ScheduleLine};
+pub use replay::{FaultBegan, ScheduleLine, postponement};
 pub use resolve::{CLIENTS, ClusterView, links_between, links_of_responses, packet_links, targets};
 pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule, Step};
 pub use storm::InStorm;

@@ -54,6 +54,9 @@ pub struct FaultBegan {
     /// Whether the fault was planned to last until the end of the run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub forever: bool,
+    /// By how many nanoseconds the wait for the first write has moved the schedule and its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub postponed_ns: Option<u64>,
     /// The resolved fault in words.
     pub action: String,
 }
@@ -85,6 +88,7 @@ impl Schedule {
             }
         }
 
+        let postponed = postponement(steps.values().flatten());
         let mut occurrences: BTreeMap<usize, Vec<Step>> = BTreeMap::new();
         let mut steps = steps.into_iter().peekable();
         while let Some(((occurrence, _), faults)) = steps.next() {
@@ -96,8 +100,13 @@ impl Schedule {
             let rule = steps[0].faults[0].rule.rule;
             Occurrence { rule, rounds: vec![steps], ..Occurrence::default() }
         };
-        Ok(Self { occurrences: occurrences.into_values().map(occurrence).collect() })
+        Ok(Self { occurrences: occurrences.into_values().map(occurrence).collect(), postponed })
     }
+}
+
+/// Returns by how much the run of some faults was postponed.
+pub fn postponement<'a>(faults: impl Iterator<Item = &'a FaultBegan>) -> Duration {
+    Duration::from_nanos(faults.filter_map(|fault| fault.postponed_ns).max().unwrap_or(0))
 }
 
 /// Builds the step that replays faults that began together. `following` is the first fault of the
@@ -158,6 +167,7 @@ mod tests {
             fault,
             seed: 7,
             forever,
+            postponed_ns: None,
             action,
         }))
     }

@@ -20,6 +20,8 @@ use crate::workload::{
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Schedule {
     pub occurrences: Vec<Occurrence>,
+    /// For a replay: how much longer than its workload's duration the recorded run was.
+    pub postponed: Duration,
 }
 
 /// One or more rounds of steps that a rule plans from one moment on.
@@ -127,7 +129,7 @@ impl Schedule {
         for (number, fault) in faults.enumerate() {
             fault.id = format!("f{}", number + 1);
         }
-        Self { occurrences }
+        Self { occurrences, postponed: Duration::ZERO }
     }
 
     /// Returns all faults, in the order of their names.

@@ -77,7 +77,7 @@ pub(crate) struct RawRule {
     /// that period. If they are late, the next ones wait.
     every: Option<Time>,
     /// Runs the rule once, at this time after the start of the clients. If no write has been
-    /// acknowledged when the first fault is due, all times after `0s` move until one is.
+    /// acknowledged when the first fault is due, all times after `0s` count from the first one.
     at: Option<Time>,
     /// Runs the rule when this event happens.
     on: Option<Trigger>,

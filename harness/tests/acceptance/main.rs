@@ -3,7 +3,6 @@
 
 mod capabilities;
 mod command_line;
-mod gate;
 mod golden;
 mod planted;
 mod recordings;

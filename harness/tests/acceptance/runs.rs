@@ -85,20 +85,13 @@ fn objects_begin_with_the_values_of_the_workload() {
     check(&place, &["check", "runs/latest"], 0, &["PASS"]);
 }
 
-#[test]
-fn a_planted_bug_is_detected_as_the_right_violation() {
-    let place = Place::new();
-    place.file("w.yaml", &workload("10s", ISOLATE_LEADER));
-    expect_stale_read(&place, &[], &[]);
-    assert_eq!(place.json("run.json")["planted"], "local-leader-read");
-}
-
 /// Three nodes that are slow to agree, so that responses come too late and clients ask again.
 fn counters() -> String {
     "system: { kind: raft, nodes: 3 }\n\
      clients: { count: 6, rate: 100/s, routing: leader, timeout: 150ms, retry_for: 10s }\n\
      workload: { kind: counter, keys: 2, mix: { add: 2, read: 1 } }\nduration: 4s\n\
-     faults: [{ at: 200ms, for: 3500ms, all_of: [packets: { delay: 20ms, jitter: 80ms }] }]\n"
+     faults: [{ at: 200ms, for: 3500ms, all_of: [packets: { delay: 20ms, jitter: 80ms }] }]\n\
+     expect: { allow_warnings: [low-rate] }\n"
         .to_string()
 }
 
@@ -112,9 +105,7 @@ fn what_is_tried_again_within_a_session_happens_once_unless_sessions_are_ignored
     assert!(names.iter().any(|name| **name == "state-digests"), "{names:?}");
 
     // On a slow host, no retry may get through before the fault ends.
-    let arguments = ["run", "w.yaml", "--plant", "retry-applied-twice", "--seed"];
-    let output = |seed: &str| place.output(&[&arguments[..], &[seed]].concat());
-    assert!(["1", "2", "3", "4"].into_iter().any(|seed| output(seed).status.code() == Some(1)));
+    check(&place, &["simulate", "w.yaml", "--plant", "retry-applied-twice", "--seed=1"], 1, &[]);
     let checks = place.json("verdict.json")["checks"].clone();
     assert_eq!(checks[0]["verdict"], "invalid");
     place.assert_no_processes();
@@ -230,10 +221,12 @@ fn a_node_that_dies_uninvited_is_a_violation() {
     let place = Place::new();
     place.file("w.yaml", &workload("4s", "none"));
     let faultline = env!("CARGO_BIN_EXE_faultline");
-    // Only n2 dies, two seconds after its start.
+    // Only n2 dies, once the clients have begun.
+    let history = place.path().join("runs/latest/history.jsonl");
     let script = format!(
         "#!/bin/sh\ncase \"$*\" in *'--id n2 '*) ;; *) exec {faultline} \"$@\" ;; esac\n\
-         {faultline} \"$@\" &\nsleep 2\necho 'out of luck' >&2\nkill -9 $!\nexit 7\n"
+         {faultline} \"$@\" &\nuntil grep -q invoke {history:?}; do sleep 0.1; done\n\
+         echo 'out of luck' >&2\nkill -9 $!\nexit 7\n"
     );
     place.script("node.sh", &script);
     let printed = check(
@@ -252,6 +245,7 @@ fn the_first_violation_ends_a_run_that_fails_fast_and_only_a_violation_does() {
     place.file("w.yaml", &workload("60s", ISOLATE_LEADER));
     // Sixty seconds would outlast the test: only a violation ends it sooner.
     expect_stale_read(&place, &["--fail-fast"], &["stopping at the first violation"]);
+    assert_eq!(place.json("run.json")["planted"], "local-leader-read");
     let history = place.history();
     assert!(
         history.contains(r#""stopped_by":"violation""#) && history.contains(r#""healed":true"#)

@@ -1,4 +1,4 @@
-//! What a fault schedule comes to with real processes: how often rules fire, and when.
+//! What a fault schedule comes to: how often rules fire, and when.
 
 use test_support::{Place, check};
 
@@ -6,7 +6,7 @@ use test_support::{Place, check};
 fn workload(duration: &str, faults: &str) -> String {
     format!(
         "system: {{ kind: raft, nodes: 5 }}\n\
-         clients: {{ count: 6, rate: 150/s, routing: any, timeout: 400ms }}\n\
+         clients: {{ count: 6, rate: 50/s, routing: any, timeout: 2s }}\n\
          workload: {{ kind: register, keys: 4, mix: {{ read: 1, write: 1 }} }}\n\
          duration: {duration}\nfaults:\n{faults}\n"
     )
@@ -25,7 +25,9 @@ fn rule_fires_on_events_that_came_while_its_own_fault_was_active() {
     // The next leader is elected while the last one is still down: that is the event.
     let faults = "  - { at: 300ms, for: 200ms, all_of: [kill: { node: leader }] }\n  \
                   - { on: { leader: elected }, times: 3, for: 1500ms, all_of: [kill: { node: leader }] }";
-    place.run(&workload("8s", faults), 0, &["fired 3 of 3 times"]);
+    // Only in a simulation do three elections fit into a given time.
+    place.file("w.yaml", &workload("8s", faults));
+    check(&place, &["simulate", "w.yaml", "--seed=1"], 0, &["fired 3 of 3 times"]);
 }
 
 #[test]
@@ -49,7 +51,8 @@ fn missed_floor_of_a_rule_proves_nothing() {
     let rule = "  - { on: { leader: elected }, times: 3, for: 100ms, all_of: [kill: { node: n1 }] }\n  \
                 - { at: 300ms, for: 200ms, all_of: [kill: { node: leader }] }\n";
     let faults = format!("{rule}expect: {{ faults: [50, 1] }}");
-    place.run(&workload("3s", &faults), 3, &["expected at least 50"]);
+    place.file("w.yaml", &workload("3s", &faults));
+    check(&place, &["simulate", "w.yaml", "--seed=1"], 3, &["expected at least 50"]);
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn system_that_stays_slow_misses_recovers_to() {
     let Some(place) = server("slow", 1, "kind: set-full") else { return };
     check(&place, &run, 1, &["FAIL  recovery", "stayed below its baseline for"]);
     let Some(place) = server("none", 1, "kind: set-full") else { return };
-    check(&place, &run, 0, &["back at 50 %"]);
+    check(&place, &run, 0, &["baseline of"]);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Disks that are damaged, slow, full or broken, and power that fails.
 
+use std::process::Command;
+
 use serde_json::Value;
 use test_support::scheduler::concurrently;
 use test_support::{Place, can_lose_power, check, installed, repository, text};
@@ -181,4 +183,30 @@ fn disk_faults_that_make_no_sense_are_refused() {
     ] {
         check(&with_fault(fault), &["validate", "w.yaml"], 2, &["w.yaml:6:", wrong]);
     }
+}
+
+/// Runs its arguments with `pidfd_getfd` (438) denied, as Docker's default seccomp profile does.
+const WITHOUT_PIDFD_GETFD: &str = r#"
+import ctypes, os, struct, sys
+steps = [(0x20, 0, 0, 0), (0x15, 0, 1, 438), (6, 0, 0, 0x50001), (6, 0, 0, 0x7FFF0000)]
+code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+prctl = ctypes.CDLL(None).prctl
+assert prctl(38, 1, 0, 0, 0) == 0
+assert prctl(22, 2, struct.pack("HP", len(steps), ctypes.addressof(code)), 0, 0) == 0
+os.execv(sys.argv[1], sys.argv[1:])
+"#;
+
+#[test]
+fn doctor_says_that_writes_cannot_be_shortened_without_pidfd_getfd() {
+    if !installed("python3") {
+        return;
+    }
+    let place = Place::new();
+    let mut python = Command::new("python3");
+    python.args(["-c", WITHOUT_PIDFD_GETFD, env!("CARGO_BIN_EXE_faultline"), "doctor", "--json"]);
+    let doctor = python.current_dir(place.path()).output().unwrap();
+    let found: Value = serde_json::from_slice(&doctor.stdout).unwrap();
+    let disk = found["faults"].as_array().unwrap().iter().find(|it| it["name"] == "disk").unwrap();
+    assert_eq!(disk["works"], true, "{disk}");
+    assert!(disk["limit"].as_str().unwrap().contains("`short: true`"), "{disk}");
 }

@@ -17,6 +17,7 @@ mod existing_clusters;
 mod failover;
 mod final_requests;
 mod first_gate;
+mod gate;
 mod gray_failures;
 mod host_names;
 mod host_network;

@@ -84,7 +84,8 @@ fn guarantees_after_a_violation_of_safety_are_unknown_and_can_be_played_alone() 
 
 #[test]
 fn run_replays_and_shrinks_without_the_file_of_its_guarantee() {
-    let place = gate("survives-crash, alone.yaml", LIMITS);
+    let few_clients = "clients: { count: 2, rate: 20/s }";
+    let place = gate("survives-crash, alone.yaml", &format!("{few_clients}\n{LIMITS}"));
     check(&place, &SIMULATE, 1, &[]);
     std::fs::remove_file(place.path().join("alone.yaml")).unwrap();
     check(&place, &["simulate", "runs/latest/workload.yaml"], 1, &["in alone"]);

@@ -227,10 +227,9 @@ fn new_writes_a_gate_without_leader_or_with_the_only_upgrade() {
     let place = Place::new();
     check(&place, &[&NEW[..1], &["--no-leader"], &NEW[1..]].concat(), 0, &[]);
     assert!(!place.read("gate.yaml").contains("survives-elections"));
-    place.file(
-        "system.yaml",
-        &(place.read("system.yaml") + "with: { a: 1 }\nversions: { two: { a: 2 } }"),
-    );
+    let versions = "with: { a: 1 }\nversions: { two: { a: 2 } }\n\
+                    hooks: { show: { command: [echo, '{{ with.a }}'] } }";
+    place.file("system.yaml", &(place.read("system.yaml") + versions));
     check(&place, &["new", "up.yaml", "--system=system.yaml", "--faults=upgrade"], 0, &[]);
     check(&place, &["plan", "up.yaml", "--seed=1"], 0, &["upgrade"]);
 }

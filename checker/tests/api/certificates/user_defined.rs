@@ -1,12 +1,14 @@
 //! Tests proofs about objects that a specification defines, and the limits of the verifier.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use checker::Verdict;
-use checker::certificate::{Refusal, verify_described};
+use checker::certificate::{Claim, Refusal, VerifyLimits};
 use checker::history::History;
 use checker::models::Model;
 use checker::specification::{Call, CustomObject, ObjectConsistency, Specification};
+use checker_verifier::verify_within;
 use serde_json::{Value, json};
 
 use super::support::{core, history, refuse, sequential, whole};
@@ -46,7 +48,12 @@ fn verify(history: &History, consistency: ObjectConsistency) -> Result<(), Refus
         specification: Arc::new(Log),
     });
     let all: Vec<_> = (0..history.operations().len() as u32).collect();
-    verify_described(history, &object, Verdict::Invalid, &whole(core(&all))).map(drop)
+    // On a busy machine, the usual time limit could come before the limit that a test is about.
+    let mut limits = VerifyLimits::of(history);
+    limits.time = Duration::from_secs(600);
+    let (model, verdict) = (Model::Described, Verdict::Invalid);
+    let claim = Claim { model, consistency: consistency.name(), verdict };
+    verify_within(history, claim, Some(&object), &whole(core(&all)), limits).map(drop)
 }
 
 #[test]

@@ -39,7 +39,7 @@ impl Programs {
         Self { all: program, single: BTreeMap::new(), next: None }
     }
 
-    /// Returns what `--node-bin` named in a run. Whoever wrote its directory has chosen the paths.
+    /// Returns what `--node-bin` named in a run. The paths are untrusted, like its directory.
     pub fn recorded(info: &RunInfo) -> Self {
         let mut programs = Self::on_all(named_path(&info.node_binary));
         for (node, binary) in &info.node_binaries {

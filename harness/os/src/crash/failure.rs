@@ -27,6 +27,7 @@ const PANIC: &str = r#"(?x-u)
     )
   | \bruntime\ error:\ (?:                                      # its runtime, also if recovered
         invalid\ memory\ address | (?:index|slice\ bounds)\ out\ of\ range | integer\ divide
+      | (?:make|grow)slice: | comparing\ uncomparable | hash\ of\ unhashable | negative\ shift
     )
   | \bPANIC:\                                                   # PostgreSQL
 "#;
@@ -123,6 +124,8 @@ mod tests {
             ("ERROR:root:panic: no vote", "a panic"),
             ("[Recovery] panic recovered:", "a panic"),
             (r#"{"panic":"runtime error: index out of range [3]"}"#, "a panic"),
+            ("recovered: runtime error: makeslice: len out of range", "a panic"),
+            ("recovered: runtime error: hash of unhashable type []int", "a panic"),
             ("terminated with reason: {assertEqual,[{module,log}]}", "a failed assertion"),
             (r#"{"c":"ASSERT","msg":"Invariant failure"}"#, "a failed assertion"),
             (r#"{"level": "PANIC", "msg": "no vote"}"#, "a panic"),

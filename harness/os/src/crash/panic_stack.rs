@@ -18,16 +18,19 @@ const PANIC_FRAME: &str = r"(?x-u)
 /// What the runtimes of Go and Rust give as the reason, for a logger that prints no stack.
 const PANIC_REASON: &str = r"(?x-u)
     \bassignment\ to\ entry\ in\ nil\ map | \binterface\ conversion:\ 
-  | \b(?:send\ on|close\ of)\ closed\ channel
+  | \b(?:send\ on|close\ of)\ closed\ channel | \bclose\ of\ nil\ channel
   | \bcalled\ `(?:Option|Result)::unwrap\(\)`\ on\ an?\ `
-  | \bindex\ out\ of\ bounds:\ the\ len\ is | \battempt\ to\ [a-z]+\ with\ overflow
+  | \bindex\ out\ of\ bounds:\ the\ len\ is
+  | \battempt\ to\ (?:[a-z\ ]+\ with\ overflow | divide\ by\ zero | calculate\ the\ remainder)
   | \binternal\ error:\ entered\ unreachable\ code
 ";
 /// A function of Go's runtime. `panic.go` also has those that end a goroutine without a panic.
 const RUNTIME_FUNCTION: &str = r"(?-u)\bruntime\.[A-Za-z]";
-/// A line of a stack trace, or its heading, perhaps after a date.
+/// A line of a stack trace, or its heading. Rust indents each frame and its position, which
+/// therefore also show after the prefix of a logger.
 const STACK_LINE: &str = r"(?x-u)
     ^[0-9\ /:.-]* goroutine\ [0-9]+\ \[
+  | \ {2}[0-9]+:\  | \ {8}at\ 
   | ^(?: $ | [\ \t] | created\ by\  | \[signal\  | stack\ backtrace:
        | [A-Za-z0-9_./*()%\[\]-]+ (?:\((?u:.*)\))? $ )
 ";

@@ -288,6 +288,15 @@ mod tests {
     }
 
     #[test]
+    fn prefix_on_every_line_does_not_separate_a_backtrace_from_its_message() {
+        let panic = format!("thread 'a' panicked at a.rs:1:1: on purpose\n{RUST_STACK}");
+        let log = String::from_iter(panic.lines().map(|line| format!("12:00:01 WARN {line}\n")));
+        assert_eq!(signatures(&log), [""; 0]);
+        let other = log.replace("thread 'a' panicked at a.rs:1:1: on purpose", "request failed");
+        assert_eq!(signatures(&format!("{log}{other}")).len(), 1);
+    }
+
+    #[test]
     fn stack_without_a_panic_is_no_failure() {
         for log in [
             "slow request\ngoroutine 5 [running]:\nruntime.Goexit()\n\t/go/src/runtime/panic.go:5",

@@ -26,6 +26,8 @@ use super::incidents::{Incident, incidents};
 pub const NAME: &str = "latency";
 /// How many slow operations a violation lists.
 const SLOW_MAX: usize = 5;
+const STILL_STARTING: &str = "No earlier request had succeeded. Clients begin when the system is \
+    ready, so if it was still starting, let its `ready` probe wait until it serves.";
 
 /// Limits of quantiles by operation and name of the quantile, in nanoseconds.
 type Limits = BTreeMap<String, BTreeMap<String, u64>>;
@@ -54,9 +56,9 @@ pub fn check(history: &History, limits: &Limits) -> CheckReport {
     } else {
         let requests = requests(history);
         let unserved = requests.iter().filter(|it| !is_served(&it.operation)).count();
-        let of_faults = requests.iter().filter(|it| it.fault_after.is_some());
+        let of_faults = requests.iter().filter(|it| it.fault_after.is_some()).count();
         if unserved > 0 {
-            let (unserved, of_faults) = (counted(unserved, "other request"), of_faults.count());
+            let unserved = counted(unserved, "other request");
             summaries.push(format!("{unserved} did not succeed, {of_faults} of them in incidents"));
         }
         for (f, limits) in limits {
@@ -235,7 +237,9 @@ impl Objective<'_> {
 
         if let Some(place) = self.place_among_late(in_time + given_up + unclear, late.len()) {
             late.sort_by_key(|request| Reverse(request.waited));
-            findings.add("quantile over its limit", || self.violation(&late, late[place]));
+            findings.add("quantile over its limit", || {
+                self.violation(&late, late[place], are_before_first_success(&late, requests))
+            });
         } else if in_time == 0 {
             doubts.push(format!("no {f} succeeded, so it has no {quantile}"));
         } else if self.place_among_late(in_time, late.len() + given_up).is_some() {
@@ -262,7 +266,12 @@ impl Objective<'_> {
     }
 
     /// Explains a quantile that exceeds its limit. `late` begins with the slowest request.
-    fn violation(&self, late: &[Request<'_>], at_quantile: Request<'_>) -> Violation {
+    fn violation(
+        &self,
+        late: &[Request<'_>],
+        at_quantile: Request<'_>,
+        is_at_start: bool,
+    ) -> Violation {
         let Self { f, quantile, .. } = *self;
         let limit = duration(self.limit);
         let mut count = format!("{} took longer than {limit}", counted(late.len(), "operation"));
@@ -284,9 +293,19 @@ impl Objective<'_> {
         let summary = format!("the {quantile} of {f} is {at_least}{value}; the limit is {limit}");
         let fingerprint = fingerprint!("the {quantile} of {f} is {N}; the limit is {N}");
         let shown = Vec::from_iter(late.iter().take(SLOW_MAX).map(|request| request.operation));
-        Violation::new(fingerprint, summary, vec![count + ".", slowest])
-            .with_operations(evidence(shown))
+        let mut explanation = vec![count + ".", slowest];
+        if is_at_start {
+            explanation.push(STILL_STARTING.into());
+        }
+        Violation::new(fingerprint, summary, explanation).with_operations(evidence(shown))
     }
+}
+
+/// Whether some requests were all sent before the first one was that succeeded.
+fn are_before_first_success(some: &[Request<'_>], all: &[Request<'_>]) -> bool {
+    let served = all.iter().map(|request| request.operation).filter(is_served);
+    let Some(first) = served.map(|operation| operation.invoked_time()).min() else { return false };
+    some.iter().all(|request| request.operation.invoked_time() < first)
 }
 
 #[cfg(test)]
@@ -323,6 +342,20 @@ mod tests {
             let fingerprint = &report.violations[0].fingerprint;
             assert_eq!(*fingerprint, fingerprint!("the max of write is {N}; the limit is {N}"));
             assert_eq!(check(&with_last(end), &limit("p90", 1_000)).verdict, Verdict::Valid);
+        }
+    }
+
+    #[test]
+    fn timeout_before_the_first_success_names_the_ready_probe() {
+        let at_start = history(&[
+            (0, "0 invoke write 1"),
+            (2_000 * MS, "0 info write 1"),
+            (2_001 * MS, "1 invoke write 2"),
+            (2_002 * MS, "1 ok write 2"),
+        ]);
+        for (history, expected) in [(at_start, true), (with_last("0 info write 2"), false)] {
+            let report = check(&history, &limit("max", 1_000));
+            assert_eq!(report.violations[0].explanation.contains(&STILL_STARTING.into()), expected);
         }
     }
 
@@ -368,8 +401,12 @@ mod tests {
             }
         }
         for (time, stage) in [(2_000, Stage::Plan), (2_000, Stage::Done), (3_000, Stage::End)] {
-            let (time, fault, stage) = (time * MS, Some("f1".into()), Some(stage));
-            events.push(Event { time, fault, stage, ..nemesis("pause", "{}") });
+            events.push(Event {
+                time: time * MS,
+                fault: Some("f1".into()),
+                stage: Some(stage),
+                ..nemesis("pause", "{}")
+            });
         }
         events.sort_by_key(|event| event.time);
         for (index, event) in events.iter_mut().enumerate() {

@@ -52,6 +52,10 @@ impl BinaryArguments {
                         --node-bin"
                 .into());
         }
+        let mut nodes = workloads.iter().flat_map(|workload| workload.system.node_names());
+        if programs.all.is_some() && nodes.all(|node| programs.single.contains_key(&node)) {
+            return Err("--node-bin PATH has no effect, because every node has its own".into());
+        }
         Ok(programs)
     }
 

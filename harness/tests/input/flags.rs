@@ -229,6 +229,28 @@ fn flags_take_effect_on_a_maelstrom_program_or_are_refused() {
 }
 
 #[test]
+fn next_version_is_accepted_if_a_guarantee_of_the_gate_upgrades() {
+    let place = Kind::File.place();
+    let gate = "system: { file: system.yaml, nodes: 3, next: 3.5.1 }\n\
+                workload: { kind: register, mix: { read: 1, write: 1 } }\n\
+                guarantees: [survives-crash, survives-upgrade]\n";
+    place.file("w.yaml", gate);
+    check(&place, &["validate", "w.yaml"], 0, &[]);
+    place.file("w.yaml", &format!("{gate}only: [survives-crash]\n"));
+    check(&place, &["validate", "w.yaml"], 0, &[]);
+    place.file("w.yaml", &gate.replace(", survives-upgrade", ""));
+    check(&place, &["validate", "w.yaml"], 2, &["`next` has no effect"]);
+}
+
+#[test]
+fn new_writes_no_workload_that_run_would_refuse() {
+    let place = Kind::Roles.place();
+    let new = ["new", "w.yaml", "--system=system.yaml", "--nodes=5"];
+    check(&place, &new, 2, &["`nodes` has no effect"]);
+    assert!(!place.path().join("w.yaml").exists());
+}
+
+#[test]
 fn stored_workload_may_have_keys_without_effect() {
     let place = Kind::Roles.place();
     let workload = Kind::Roles.workload().replace("system.yaml", "{ file: system.yaml, nodes: 5 }");

@@ -314,9 +314,12 @@ impl Workload {
 
     /// Whether a run with some seed can use the binary of `--next-bin`.
     pub fn may_upgrade(&self) -> bool {
-        let draws_faults =
-            self.drawn.iter().any(|drawn| drawn.path.first() == Some(&"faults".into()));
-        self.needs_next_binary() || draws_faults
+        self.needs_next_binary() || self.draws_faults()
+    }
+
+    /// Whether another seed may have other rules.
+    pub fn draws_faults(&self) -> bool {
+        self.drawn.iter().any(|drawn| drawn.path.first() == Some(&"faults".into()))
     }
 }
 
@@ -407,7 +410,8 @@ pub struct Expectations {
     #[serde(default)]
     pub stable_latency: Option<LatencyLimits>,
     /// The maximum latency of operations, as in `{ read: { p99: 5ms } }`. A request without a
-    /// response has missed it too, unless a fault or the recovery from one overlapped it.
+    /// response has missed it too, unless it met a fault, or the recovery from one, within the
+    /// limit.
     #[serde(default)]
     pub latency_max: BTreeMap<String, LatencyLimits>,
     /// The maximum time from the end of each fault to the next success.

@@ -86,6 +86,9 @@ pub struct SystemSection {
     /// The variables with the secrets of `--set` outside of `with`.
     #[serde(skip)]
     pub set_secrets: Vec<String>,
+    /// The names in `with` whose values come from `--set`.
+    #[serde(skip)]
+    pub set_values: Vec<String>,
     /// The program for Maelstrom, if the nodes run one.
     #[serde(skip)]
     pub maelstrom: Option<Arc<MaelstromProgram>>,

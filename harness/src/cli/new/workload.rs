@@ -42,7 +42,7 @@ pub(super) fn write_workload(file: &Path, choices: &Choices<'_>) -> Result<(), E
         draft.steps = choices.steps(&draft, file);
     }
     let text = draft.text();
-    let weakness = load::check_text(file, &text).map_err(diagnosed)?.weakness();
+    let weakness = load::from_text(file, &text, &[]).map_err(diagnosed)?.weakness();
     write(file, &text)?;
     if let Some(weakness) = weakness {
         err!("this workload would detect few bugs: {weakness}");

@@ -39,7 +39,7 @@ pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;
 pub use self::overrides::Overrides;
 pub use self::problem::object;
-use self::unused::unused_keys;
+use self::unused::{set_values, unused_keys};
 use self::upgrade::{is_stored, upgrade};
 use self::validate::{is_plain, validate};
 pub use self::validate::{problem_with, problem_with_name, unsupported_in_simulation};
@@ -144,13 +144,13 @@ pub fn check_text(path: &Path, text: &str) -> Result<Workload, Diagnostics> {
     parse_all(Source::new(path, text, path.parent().unwrap_or_else(|| Path::new(""))), None)
 }
 
-/// Parses the text of a workload that has no file, with values that the command line sets. Relative
-/// paths begin in the current directory.
-pub fn from_text(name: &Path, text: &str, settings: &[Setting]) -> Result<Workload, Diagnostics> {
+/// Like [`check_text`], for a workload that the command line describes. So it refuses keys without
+/// an effect.
+pub fn from_text(path: &Path, text: &str, settings: &[Setting]) -> Result<Workload, Diagnostics> {
     let source = Source {
         settings: settings.to_vec(),
         is_of_user: true,
-        ..Source::new(name, text, Path::new(""))
+        ..Source::new(path, text, path.parent().unwrap_or_else(|| Path::new("")))
     };
     parse_all(source, None)
 }
@@ -223,6 +223,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     let mut workload = parsed.value;
     workload.text = parsed.text;
     workload.system.set_secrets = parsed.secrets;
+    workload.system.set_values = set_values(&workload.system, &parsed.map);
     if workload.name.is_empty() {
         workload.name = name_of(path);
     }

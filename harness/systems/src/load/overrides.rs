@@ -63,9 +63,10 @@ fn check_replacement(
         return Err(format!("{} is an existing cluster; deploy the binary yourself", file.name));
     }
     let own = file.node_programs(system);
-    let without_versions =
+    let mut without_choices =
         SystemSection { version: None, versions: Default::default(), ..system.clone() };
-    let by_default = file.node_programs(&without_versions);
+    without_choices.with.retain(|name, _| !system.set_values.contains(name));
+    let by_default = file.node_programs(&without_choices);
 
     let mut replaced = BTreeSet::new();
     for node in system.node_names().iter().filter(|node| programs.of(node, false).is_some()) {
@@ -81,7 +82,7 @@ fn check_replacement(
         }
         if by_default.get(node) != Some(program) {
             return Err(format!(
-                "the version of {node} chooses `{program}`; leave one of them out"
+                "a version or `--set` chooses `{program}` for {node}; leave one of them out"
             ));
         }
         replaced.insert(program.as_str());

@@ -5,8 +5,10 @@
 
 use std::sync::LazyLock;
 
-use faultline_spec::workload::{SetWorkload, SystemSection, Workload};
-use faultline_spec::yaml::{Diagnostic, Node};
+use faultline_spec::workload::{
+    Fault, FaultRule, SetWorkload, SystemSection, Upgrade, Version, Workload,
+};
+use faultline_spec::yaml::{Diagnostic, Node, Place};
 use regex::Regex;
 
 use crate::maelstrom::Api;
@@ -30,17 +32,23 @@ pub(super) fn unused_keys(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
             problems.push(Diagnostic { place: Some(place), message });
         }
     }
-    for name in workload.system.with.keys() {
-        // A workload may have values for versions that it does not choose itself.
-        let place = map.at(&["system".into(), "with".into(), name.as_str().into()]).place;
-        if place.is_in_setting()
-            && let Some(why) = why_value_is_unread(workload, name)
-        {
+    // A workload may have values for versions that it does not choose itself.
+    for name in &workload.system.set_values {
+        if let Some(why) = why_value_is_unread(workload, name) {
             let message = format!("`with.{name}` has no effect, because {why}: remove it");
-            problems.push(Diagnostic { place: Some(place), message });
+            problems.push(Diagnostic { place: Some(place_of_value(map, name)), message });
         }
     }
     problems
+}
+
+/// Returns the names of the values of `with` that the command line sets.
+pub(super) fn set_values(system: &SystemSection, map: &Node) -> Vec<String> {
+    system.with.keys().filter(|name| place_of_value(map, name).is_in_setting()).cloned().collect()
+}
+
+fn place_of_value(map: &Node, name: &str) -> Place {
+    map.at(&["system".into(), "with".into(), name.into()]).place
 }
 
 /// Lists the keys that would have no effect, each with the reason.
@@ -60,7 +68,8 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
         && file.has_fixed_roles()
     {
         let layout = system.layout();
-        let (nodes, voters) = (layout.nodes.len(), layout.voters().len());
+        let nodes = layout.nodes.len();
+        let voters = layout.voters().len();
         if ![nodes, voters].contains(&(system.nodes as usize)) {
             let name = &file.name;
             let why = format!("the roles of {name} have {nodes} nodes, of which {voters} vote");
@@ -69,6 +78,15 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
     }
     if let Some(file) = file {
         keys.extend(unread_versions(workload, file));
+    }
+    if system.version.is_some()
+        && workload.drawn.is_empty()
+        && system.node_names().iter().all(|node| system.versions.contains_key(node))
+    {
+        keys.push(("version", "`versions` names every node".into()));
+    }
+    if system.next.is_some() && !may_run_next_version(workload) {
+        keys.push(("next", "no `upgrade` fault or guarantee switches a node to it".into()));
     }
     if let Some(program) = &system.maelstrom {
         let is_set = Api::of(workload.workload.kind) == Api::Set;
@@ -80,6 +98,16 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
         }
     }
     keys
+}
+
+/// Whether a rule upgrades a node, or one that this run does not show may do so.
+fn may_run_next_version(workload: &Workload) -> bool {
+    let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
+    let upgrades = faults.any(|it| matches!(it, Fault::Upgrade(Upgrade { to: Version::Next, .. })));
+    let commands_may_request_it = workload.workload.suite().is_some();
+    let leaves_out_guarantees =
+        workload.guarantees.iter().any(|it| workload.rules_of(it).next().is_none());
+    upgrades || commands_may_request_it || leaves_out_guarantees || workload.draws_faults()
 }
 
 /// Lists the keys that choose a version of which no template uses any value.

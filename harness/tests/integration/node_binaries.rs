@@ -52,7 +52,7 @@ fn binary_runs_by_its_name_and_runs_again_in_a_replay_and_a_bundle() {
     let bundle = ["bundle", run, "--trust", "--no-shrink", "--tries=1", "-o", "b.tgz"];
     check(&place, &bundle, 0, &["1 of 1", "the bundle runs in an empty directory"]);
 
-    place.script("new", &build("is mended"));
+    place.script("new", &build("is fixed"));
     check(&place, &["replay", run, "--trust"], 2, &["link, which has changed"]);
     check(&place, &["shrink", run, "--trust"], 2, &["link, which has changed"]);
 }

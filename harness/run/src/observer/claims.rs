@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn node_without_terms_is_recorded_each_time_that_it_takes_over() {
-        let (n1, n2) = (("n1", None, 0), ("n2", None, 0));
+        let n1 = ("n1", None, 0);
+        let n2 = ("n2", None, 0);
         assert_eq!(recorded(&[n1, n1, n2, n2, n1, n1, n2]), "n1 n2 n1 n2");
         assert_eq!(recorded(&[n1, ("n1", None, 9)]), "n1 n1", "it has restarted");
         let heartbeats = [vec![n1; 2 * LOGGED_MAX as usize], vec![n2, n1]].concat();
@@ -136,7 +137,8 @@ mod tests {
 
     #[test]
     fn deposed_leader_that_repeats_its_term_is_no_news() {
-        let (old, new) = (("n1", Some(1), 0), ("n2", Some(2), 0));
+        let old = ("n1", Some(1), 0);
+        let new = ("n2", Some(2), 0);
         assert_eq!(recorded(&[old, new, old, new, ("n1", Some(3), 0), old]), "n1 n2 n1 n1");
     }
 }

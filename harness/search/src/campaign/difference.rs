@@ -142,7 +142,8 @@ fn chooses_version(setting: &str) -> bool {
 }
 
 fn names_same(old: &Record, new: &Record) -> bool {
-    let (old, new) = (&old.plan.variant, &new.plan.variant);
+    let old = &old.plan.variant;
+    let new = &new.plan.variant;
     (&old.program, &old.settings, &old.plant) == (&new.program, &new.settings, &new.plant)
 }
 
@@ -285,7 +286,9 @@ mod tests {
 
     #[test]
     fn runs_pair_across_versions_but_not_across_other_settings_or_seeds() {
-        let (one, two, three) = ("system.version=1", "system.version=2", "system.version=3");
+        let one = "system.version=1";
+        let two = "system.version=2";
+        let three = "system.version=3";
         for (old, new, expected) in [
             (&[one][..], &[two][..], Some(1)),
             (&[""], &[two], Some(1)),

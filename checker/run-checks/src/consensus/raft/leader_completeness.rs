@@ -310,7 +310,8 @@ mod tests {
             let node = choose(3);
             let mut line = |event: String| text += &format!("n{node}.1 {term} {event}\n");
             let mut log = logs[if choose(8) == 0 { node } else { latest }].clone();
-            let (length, last) = (log.len(), log[log.len() - 1]);
+            let length = log.len();
+            let last = log[length - 1];
             if choose(2) == 0 {
                 line(format!("install {length}@1 {last:x} {length}"));
             } else {

@@ -301,10 +301,11 @@ impl Objective<'_> {
     }
 }
 
-/// Whether some requests were all sent before the first one was that succeeded.
+/// Whether some requests were all sent before any had succeeded.
 fn are_before_first_success(some: &[Request<'_>], all: &[Request<'_>]) -> bool {
-    let served = all.iter().map(|request| request.operation).filter(is_served);
-    let Some(first) = served.map(|operation| operation.invoked_time()).min() else { return false };
+    let served = all.iter().filter(|request| is_served(&request.operation));
+    let ends = served.map(|request| request.operation.invoked_time() + request.waited);
+    let Some(first) = ends.min() else { return false };
     some.iter().all(|request| request.operation.invoked_time() < first)
 }
 

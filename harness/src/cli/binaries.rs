@@ -52,8 +52,7 @@ impl BinaryArguments {
                         --node-bin"
                 .into());
         }
-        let mut nodes = workloads.iter().flat_map(|workload| workload.system.node_names());
-        if programs.all.is_some() && nodes.all(|node| programs.single.contains_key(&node)) {
+        if programs.all.is_some() && workloads.iter().all(|it| self.names_every_node(it)) {
             return Err("--node-bin PATH has no effect, because every node has its own".into());
         }
         Ok(programs)
@@ -85,6 +84,9 @@ impl BinaryArguments {
     pub(super) fn flags(&self, workload: &Workload) -> String {
         let mut flags = String::new();
         for (node, path) in &self.node_bin {
+            if node.is_none() && self.names_every_node(workload) {
+                continue;
+            }
             let node = node.as_ref().map_or_else(String::new, |node| format!("{node}="));
             flags += &format!(" --node-bin {node}{}", super::command::quoted(path));
         }
@@ -94,6 +96,12 @@ impl BinaryArguments {
             flags += &format!(" --next-bin {}", super::command::quoted(path));
         }
         flags
+    }
+
+    /// Whether each node of a workload has a `--node-bin NODE=PATH`.
+    fn names_every_node(&self, workload: &Workload) -> bool {
+        let named = Vec::from_iter(self.node_bin.iter().filter_map(|(node, _)| node.as_ref()));
+        workload.system.node_names().iter().all(|node| named.contains(&node))
     }
 
     /// Returns the programs of the command line, which must exist.

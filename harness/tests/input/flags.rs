@@ -236,6 +236,8 @@ fn next_version_is_accepted_if_a_guarantee_of_the_gate_upgrades() {
                 guarantees: [survives-crash, survives-upgrade]\n";
     place.file("w.yaml", gate);
     check(&place, &["validate", "w.yaml"], 0, &[]);
+    // It goes as far as to start a node, which exits.
+    check(&place, &["doctor", "w.yaml"], 4, &["its program ended"]);
     place.file("w.yaml", &format!("{gate}only: [survives-crash]\n"));
     check(&place, &["validate", "w.yaml"], 0, &[]);
     place.file("w.yaml", &gate.replace(", survives-upgrade", ""));

@@ -21,7 +21,8 @@ const PANIC_REASON: &str = r"(?x-u)
   | \b(?:send\ on|close\ of)\ closed\ channel | \bclose\ of\ nil\ channel
   | \bcalled\ `(?:Option|Result)::unwrap\(\)`\ on\ an?\ `
   | \bindex\ out\ of\ bounds:\ the\ len\ is
-  | \battempt\ to\ (?:[a-z\ ]+\ with\ overflow | divide\ by\ zero | calculate\ the\ remainder)
+  | \battempt\ to\ (?:[a-z]+ | shift\ left | shift\ right)\ with\ overflow
+  | \battempt\ to\ (?:divide\ by | calculate\ the\ remainder\ with\ a\ divisor\ of)\ zero
   | \binternal\ error:\ entered\ unreachable\ code
 ";
 /// A function of Go's runtime. `panic.go` also has those that end a goroutine without a panic.

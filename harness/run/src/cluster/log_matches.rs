@@ -301,6 +301,7 @@ mod tests {
         for log in [
             "slow request\ngoroutine 5 [running]:\nruntime.Goexit()\n\t/go/src/runtime/panic.go:5",
             "#\t0x43f\truntime.Goexit+0x1f\t/go/src/runtime/panic.go:522",
+            "attempt to merge a page with overflow records",
             "error: no leader\n   0: db::main\n   1: std::panicking::try::do_call",
         ] {
             assert_eq!(signatures(log), [""; 0]);

@@ -9,7 +9,7 @@ use faultline_spec::objects;
 use faultline_spec::plan::derive_schedule;
 use faultline_spec::workload::{MaelstromProgram, Workload, WorkloadSyntax, duration_words};
 use faultline_spec::yaml::{self, Diagnostics, in_line};
-use faultline_systems::load::check_text;
+use faultline_systems::load::{check_text, versions_never_run};
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::Value;
 
@@ -101,7 +101,7 @@ impl Case {
 
     /// Returns the text of the workload with these paths, which need not exist yet.
     pub fn text_with_program(&self, program: &MaelstromProgram) -> String {
-        text(&self.file_with_program(program))
+        self.text_for_user(self.file_with_program(program))
     }
 
     fn file_with_program(&self, program: &MaelstromProgram) -> Value {
@@ -124,7 +124,7 @@ impl Case {
             // The files of a suite were copied beside it.
             *directory = system.with_file_name("").display().to_string().into();
         }
-        text(&file)
+        self.text_for_user(file)
     }
 
     pub(super) fn fault_count(&self) -> usize {
@@ -133,7 +133,17 @@ impl Case {
 
     /// Returns the text of the workload file.
     pub fn text(&self) -> String {
-        text(&self.file)
+        self.text_for_user(self.file.clone())
+    }
+
+    /// With fewer faults or nodes, some version may no longer run. `run` would refuse its key.
+    fn text_for_user(&self, mut file: Value) -> String {
+        if let Some(Value::Object(system)) = file.get_mut("system") {
+            for (key, _) in versions_never_run(&self.workload) {
+                system.remove(key);
+            }
+        }
+        text(&file)
     }
 }
 
@@ -253,6 +263,14 @@ mod tests {
                     workload: { kind: register, keys: 8 }\nduration: 5s\nfaults:\n  \
                     - { at: 1s, for: 1s, all_of: [{ kill: { node: leader } }] }\n";
         assert_eq!(Case::read(SHORT, None).unwrap().text(), long);
+    }
+
+    #[test]
+    fn case_without_its_upgrade_has_no_next_version() {
+        let text = SHORT.replace("raft", "{ kind: etcd, next: 3.5.1 }");
+        let upgrade = text.replace("kill: leader", "upgrade: { node: n1, to: next }");
+        assert!(Case::read(&upgrade, None).unwrap().text().contains("3.5.1"));
+        assert!(!Case::read(&text, None).unwrap().text().contains("3.5.1"));
     }
 
     #[test]

@@ -67,6 +67,11 @@ impl Setting {
         Self { flag: "--only", text: text.into(), path: vec![("only".into(), place)], value, node }
     }
 
+    /// Returns the key of the file below which it sets a value.
+    pub fn first_key(&self) -> &str {
+        self.path.first().map_or("", |(key, _)| key)
+    }
+
     /// Returns the flag and its text.
     pub fn flag(&self) -> (&'static str, &str) {
         (self.flag, &self.text)

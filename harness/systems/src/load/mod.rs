@@ -39,6 +39,7 @@ pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;
 pub use self::overrides::Overrides;
 pub use self::problem::object;
+pub use self::unused::versions_never_run;
 use self::unused::{set_values, unused_keys};
 use self::upgrade::{is_stored, upgrade};
 use self::validate::{is_plain, validate};
@@ -263,7 +264,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         problems.extend(suite::file_error(&workload, &parsed.map));
     }
     if problems.is_empty() && *is_of_user {
-        problems = unused_keys(&workload, &parsed.map);
+        problems = unused_keys(&workload, &parsed.map, settings);
     }
     if !workload.drawn.is_empty()
         && let Some(first) = problems.first_mut()

@@ -68,6 +68,9 @@ fn check_replacement(
     without_choices.with.retain(|name, _| !system.set_values.contains(name));
     let by_default = file.node_programs(&without_choices);
 
+    let chosen = Vec::from_iter(own.keys().filter(|node| by_default.get(*node) != own.get(*node)));
+    let some_node_runs_the_choice = chosen.iter().any(|node| programs.of(node, false).is_none());
+
     let mut replaced = BTreeSet::new();
     for node in system.node_names().iter().filter(|node| programs.of(node, false).is_some()) {
         let Some(program) = own.get(node) else {
@@ -77,15 +80,15 @@ fn check_replacement(
             ));
         };
         // `NODE=PATH` leaves no doubt.
-        if programs.single.contains_key(node) {
-            continue;
-        }
-        if by_default.get(node) != Some(program) {
+        let is_named = programs.single.contains_key(node);
+        if chosen.contains(&node) && !(is_named && some_node_runs_the_choice) {
             return Err(format!(
                 "a version or `--set` chooses `{program}` for {node}; leave one of them out"
             ));
         }
-        replaced.insert(program.as_str());
+        if !is_named {
+            replaced.insert(program.as_str());
+        }
     }
     if replaced.len() > 1 {
         return Err(format!(

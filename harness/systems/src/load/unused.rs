@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use faultline_spec::workload::{
     Fault, FaultRule, SetWorkload, SystemSection, Upgrade, Version, Workload,
 };
-use faultline_spec::yaml::{Diagnostic, Node, Place};
+use faultline_spec::yaml::{Diagnostic, Node, Place, Setting};
 use regex::Regex;
 
 use crate::maelstrom::Api;
@@ -19,9 +19,20 @@ use crate::system_file::file::secrets::secrets_in;
 static WITH: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"with\b(:|\.\w+)?").expect("it is well-formed"));
 
-pub(super) fn unused_keys(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
+pub(super) fn unused_keys(
+    workload: &Workload,
+    map: &Node,
+    settings: &[Setting],
+) -> Vec<Diagnostic> {
+    let mut keys = versions_never_run(workload);
+    // `doctor` and `--set faults=none` leave out the upgrades of a correct workload.
+    if settings.iter().any(|setting| ["faults", "guarantees"].contains(&setting.first_key())) {
+        keys.retain(|(key, _)| *key != "next");
+    }
+    keys.extend(unread_keys(workload));
+
     let mut problems = Vec::new();
-    for (key, why) in unread_keys(workload) {
+    for (key, why) in keys {
         let mut place = map.key_at(&["system", key]);
         // An upgrade chooses the only other version by itself.
         if key == "next" && place.is_none() {
@@ -79,15 +90,6 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
     if let Some(file) = file {
         keys.extend(unread_versions(workload, file));
     }
-    if system.version.is_some()
-        && workload.drawn.is_empty()
-        && system.node_names().iter().all(|node| system.versions.contains_key(node))
-    {
-        keys.push(("version", "`versions` names every node".into()));
-    }
-    if system.next.is_some() && !may_run_next_version(workload) {
-        keys.push(("next", "no `upgrade` fault or guarantee switches a node to it".into()));
-    }
     if let Some(program) = &system.maelstrom {
         let is_set = Api::of(workload.workload.kind) == Api::Set;
         if !is_set || program.set_workload != SetWorkload::Broadcast {
@@ -96,6 +98,22 @@ fn unread_keys(workload: &Workload) -> Vec<(&'static str, String)> {
         if program.latency.is_zero() {
             keys.push(("latency_distribution", "there is no `latency`".into()));
         }
+    }
+    keys
+}
+
+/// Lists the keys of `system` that choose a version which no node will run, each with the reason.
+pub fn versions_never_run(workload: &Workload) -> Vec<(&'static str, String)> {
+    let system = &workload.system;
+    let mut keys = Vec::new();
+    if system.version.is_some()
+        && workload.drawn.is_empty()
+        && system.node_names().iter().all(|node| system.versions.contains_key(node))
+    {
+        keys.push(("version", "`versions` names every node".into()));
+    }
+    if system.next.is_some() && !may_run_next_version(workload) {
+        keys.push(("next", "no `upgrade` fault or guarantee switches a node to it".into()));
     }
     keys
 }

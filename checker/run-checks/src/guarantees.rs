@@ -25,79 +25,59 @@ pub const NAME: &str = "guarantees";
 /// With fewer writes than an orderly guarantee waits for, a storm had next to nothing to lose.
 const STORM_WRITES_MIN: usize = 20;
 
-/// The time in which a guarantee was tested: from its first rule until the next guarantee begins,
-/// or the final reads do. So it includes the recovery from its faults.
-pub struct Turn<'a> {
-    pub guarantee: &'a GuaranteePlan,
-    pub time: Range<u64>,
-    /// Whether all its rules have ended. The end of the run may cut a wait short.
-    pub is_complete: bool,
-}
-
-/// Lists the turns of the guarantees that have begun, in order.
-pub fn turns<'a>(history: &History, plan: &'a RunPlan) -> Vec<Turn<'a>> {
-    let last_line = history.nemesis().last().map_or(0, |line| line.time + 1);
-    let end = history.phase("final-reads").map_or(last_line, |phase| phase.time);
-    let ended =
-        Vec::from_iter(Note::RuleEnded.lines(history).filter_map(|it| FaultLine::of(it).rule()));
-    let mut turns: Vec<Turn<'a>> = Vec::new();
-    for line in Note::RuleStarted.lines(history) {
-        let rule = FaultLine::of(line).rule().unwrap_or_default();
-        let Some(guarantee) = plan.guarantees.iter().find(|it| it.rules.contains(&rule)) else {
-            continue;
-        };
-        match turns.last_mut() {
-            Some(last) if last.guarantee == guarantee => continue,
-            Some(last) => last.time.end = line.time,
-            None => {}
-        }
-        let is_complete = guarantee.rules.iter().all(|rule| ended.contains(rule));
-        turns.push(Turn { guarantee, time: line.time..end, is_complete });
-    }
-    turns
-}
-
-/// Checks the waits of the turns that `needs_look` selects, and that all guarantees were played.
-/// Returns nothing if the run is no gate.
+/// Checks that the guarantee of a run was played to its end, and with `checks_waits` that the
+/// system served where it waited. Returns nothing if the run has none.
 pub fn check(
     history: &History,
     plan: &RunPlan,
     host: &Host,
-    needs_look: impl Fn(&Turn<'_>) -> bool,
+    checks_waits: bool,
 ) -> Option<CheckReport> {
-    if plan.guarantees.is_empty() {
-        return None;
-    }
-    let turns = turns(history, plan);
     let waits = Waits { history, plan, host };
-    let selected = turns.iter().filter(|turn| needs_look(turn));
-    let violations =
-        Vec::from_iter(selected.filter_map(|turn| {
-            refused_rollback(history, turn).or_else(|| waits.violation_in(turn))
-        }));
+    let chosen = Vec::from_iter(plan.chosen_guarantees());
+    let mut violations = Vec::new();
+    for guarantee in chosen.iter().filter(|_| checks_waits) {
+        violations.extend(refused_rollback(history, guarantee));
+        violations.extend(waits.first_violation(guarantee));
+    }
     if let Some(first) = violations.first() {
         return Some(CheckReport::invalid(NAME, first.summary.clone(), violations));
     }
 
-    let hindered =
-        plan.guarantees.iter().find_map(|it| Some((&it.name, obstacle(history, plan, it)?)));
-    let (verdict, detail) = match (hindered, first_unplayed(plan, &turns)) {
-        (Some((name, obstacle)), _) => {
-            (Verdict::Unknown, format!("{name} cannot pass: {obstacle}"))
+    for guarantee in &chosen {
+        if let Some(doubt) = doubt(history, plan, guarantee) {
+            return Some(CheckReport::new(NAME, Verdict::Unknown, doubt));
         }
-        (None, Some(it)) => (Verdict::Unknown, format!("the run ended before {} did", it.name)),
-        (None, None) => (Verdict::Valid, format!("{} played", counted(turns.len(), "guarantee"))),
-    };
-    Some(CheckReport::new(NAME, verdict, detail))
+    }
+    let played = format!("{} played", counted(chosen.len(), "guarantee"));
+    (!chosen.is_empty()).then(|| CheckReport::new(NAME, Verdict::Valid, played))
+}
+
+/// Whether a line says that a step or a rule has waited in vain.
+pub fn is_expired_wait(line: &Event) -> bool {
+    let wait = FaultLine::of(line);
+    Note::NoRecovery.is(line)
+        || Note::Waited.is(line) && wait.missed().is_some() && wait.cut_short().is_none()
+}
+
+/// Lists the lines of a guarantee's rules. Before the first has begun, it has tested nothing.
+fn lines_of<'a>(
+    history: &'a History,
+    guarantee: &'a GuaranteePlan,
+) -> impl Iterator<Item = &'a Event> {
+    let own = history.nemesis().iter().filter(|line| {
+        FaultLine::of(line).rule().is_some_and(|rule| guarantee.rules.contains(&rule))
+    });
+    own.skip_while(|line| !Note::RuleStarted.is(line))
 }
 
 /// Finds a node that did not start with its original version again. A new version that refuses may
 /// lack a setting in the system file, but the original one has run with its settings.
-fn refused_rollback(history: &History, turn: &Turn<'_>) -> Option<Violation> {
-    let lines = history.nemesis().iter().filter(|line| turn.time.contains(&line.time));
-    let plans = lines.clone().filter(|line| line.value["upgrade"]["to"] == "original");
-    let rollbacks = Vec::from_iter(plans.map(|plan| &plan.fault));
-    for line in lines.filter(|line| rollbacks.contains(&&line.fault)) {
+fn refused_rollback(history: &History, guarantee: &GuaranteePlan) -> Option<Violation> {
+    let own = BTreeSet::from_iter(lines_of(history, guarantee).map(|line| &line.fault));
+    let plans = history.nemesis().iter().filter(|line| line.value["upgrade"]["to"] == "original");
+    let rollbacks = Vec::from_iter(plans.map(|plan| &plan.fault).filter(|it| own.contains(it)));
+    for line in history.nemesis().iter().filter(|line| rollbacks.contains(&&line.fault)) {
         let mut nodes = FaultLine::of(line).nodes();
         // One that was awaited in vain may only be slow.
         let Some(refusal) =
@@ -105,7 +85,7 @@ fn refused_rollback(history: &History, turn: &Turn<'_>) -> Option<Violation> {
         else {
             continue;
         };
-        let GuaranteePlan { name, promise, .. } = turn.guarantee;
+        let GuaranteePlan { name, promise, .. } = guarantee;
         let node = printable(refusal.node()?);
         let summary = format!("in {name}, {node} did not start with its original version again");
         let why = printable(FaultLine::of(line).effect().unwrap_or_default());
@@ -116,16 +96,23 @@ fn refused_rollback(history: &History, turn: &Turn<'_>) -> Option<Violation> {
     None
 }
 
-/// Says why a guarantee cannot pass, whatever the checks find.
-pub fn obstacle(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan) -> Option<String> {
-    guarantee.obstacle.clone().or_else(|| {
-        let writes =
-            writes_in_storm(history, plan, guarantee).filter(|it| *it < STORM_WRITES_MIN)?;
-        Some(format!(
-            "only {} succeeded in its storm: give it a longer `duration`, or raise `clients.rate`",
-            counted(writes, "write")
-        ))
-    })
+/// Says why a guarantee cannot pass, whatever the other checks find.
+fn doubt(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan) -> Option<String> {
+    let name = &guarantee.name;
+    if let Some(obstacle) = &guarantee.obstacle {
+        return Some(format!("{name} cannot pass: {obstacle}"));
+    }
+    let ended = Note::RuleEnded.lines(history).filter_map(|line| FaultLine::of(line).rule());
+    let ended = BTreeSet::from_iter(ended);
+    if !guarantee.rules.iter().all(|rule| ended.contains(rule)) {
+        return Some(format!("the run ended before {name} did"));
+    }
+    let writes = writes_in_storm(history, plan, guarantee).filter(|it| *it < STORM_WRITES_MIN)?;
+    Some(format!(
+        "{name} cannot pass: only {} succeeded in its storm: give it a longer `duration`, or raise \
+         `clients.rate`",
+        counted(writes, "write")
+    ))
 }
 
 /// Counts the writes that succeeded between the first and the last fault of a guarantee's storm.
@@ -140,20 +127,6 @@ fn writes_in_storm(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan)
     Some(served.filter(|it| it.completed_time().is_some_and(|at| storm.contains(&at))).count())
 }
 
-/// Returns the first guarantee that has rules, and was not played to its end.
-pub fn first_unplayed<'a>(plan: &'a RunPlan, turns: &[Turn<'_>]) -> Option<&'a GuaranteePlan> {
-    let mut with_rules = plan.guarantees.iter().filter(|guarantee| !guarantee.rules.is_empty());
-    with_rules
-        .find(|guarantee| !turns.iter().any(|it| it.guarantee == *guarantee && it.is_complete))
-}
-
-/// Whether a line says that a step or a rule has waited in vain.
-pub fn is_expired_wait(line: &Event) -> bool {
-    let wait = FaultLine::of(line);
-    Note::NoRecovery.is(line)
-        || Note::Waited.is(line) && wait.missed().is_some() && wait.cut_short().is_none()
-}
-
 struct Waits<'a> {
     history: &'a History,
     plan: &'a RunPlan,
@@ -161,12 +134,12 @@ struct Waits<'a> {
 }
 
 impl Waits<'_> {
-    fn violation_in(&self, turn: &Turn<'_>) -> Option<Violation> {
-        let lines = self.history.nemesis().iter().filter(|line| turn.time.contains(&line.time));
-        lines.filter(|line| is_expired_wait(line)).find_map(|line| self.violation(turn, line))
+    fn first_violation(&self, guarantee: &GuaranteePlan) -> Option<Violation> {
+        let mut expired = lines_of(self.history, guarantee).filter(|line| is_expired_wait(line));
+        expired.find_map(|line| self.violation(guarantee, line))
     }
 
-    fn violation(&self, turn: &Turn<'_>, line: &Event) -> Option<Violation> {
+    fn violation(&self, guarantee: &GuaranteePlan, line: &Event) -> Option<Violation> {
         let wait = FaultLine::of(line);
         let waited = wait.waited_ns()?;
         let time = line.time.saturating_sub(waited)..line.time;
@@ -178,7 +151,7 @@ impl Waits<'_> {
             return None;
         }
 
-        let GuaranteePlan { name, promise, .. } = turn.guarantee;
+        let GuaranteePlan { name, promise, .. } = guarantee;
         let summary = format!(
             "in {name}, the system did not serve for {} from {}; the limit is {}",
             duration(waited),

@@ -18,7 +18,7 @@ pub struct Judgement {
     pub verdict: Verdict,
     /// All checks, in the order of the report.
     pub checks: Vec<CheckReport>,
-    /// The result of each guarantee, if the run is a gate.
+    /// The result of each guarantee of a gate, or that of the guarantee of one of its runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guarantees: Vec<GuaranteeResult>,
     /// All faults of the history.

@@ -136,7 +136,7 @@ pub(super) static CHECKS: &[Row] = &[
         .cause(4).tags(&[Tag::QuotesErrors]),
     // `analysis/gate.rs` adds this one, for the same reason.
     row(When::Run(&[guarantees::NAME]), &OfRun(|_, _| None), Class::Outage,
-        "remove that obstacle, or test the guarantee alone with --only")
+        "remove that obstacle, or what ended the run early, and repeat it")
         .tags(&[Tag::QuotesErrors]),
 ];
 

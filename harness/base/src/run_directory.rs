@@ -20,6 +20,10 @@ use crate::output_file;
 
 /// The link to the newest run of a directory.
 pub const LATEST: &str = "latest";
+/// The directory in which a gate, a campaign or a search has a directory of runs for each trial.
+pub const TRIALS: &str = "trials";
+/// The directories that every run has.
+const PARTS: [&str; 4] = ["trace", "logs", "data", "certs"];
 
 /// The content of `run.json`: how to check and how to repeat the run.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -121,14 +125,28 @@ impl RunDirectory {
     /// Creates `<parent>/<workload>-<time>-<seed>` and points `<parent>/latest` to it. If the name
     /// is taken, a number is added: two runs never share a directory. Other users cannot enter it.
     pub fn create(parent: &Path, workload: &str, seed: u64) -> anyhow::Result<Self> {
+        Self::create_as(parent, &format!("{workload}-{}-{seed}", stamp()), &PARTS)
+    }
+
+    /// Creates the directory of a gate, which has no nodes of its own.
+    pub fn for_gate(parent: &Path, workload: &str, seed: u64) -> anyhow::Result<Self> {
+        Self::create_as(parent, &format!("{workload}-{}-{seed}", stamp()), &[TRIALS])
+    }
+
+    /// Creates the directory of one run of a gate. Its name is short, because a node may keep a
+    /// Unix socket in its data, whose path can have only 107 bytes.
+    pub fn within_gate(parent: &Path, workload: &str) -> anyhow::Result<Self> {
+        Self::create_as(parent, &format!("{workload}-run"), &PARTS)
+    }
+
+    fn create_as(parent: &Path, name: &str, parts: &[&str]) -> anyhow::Result<Self> {
         let unwritable = || format!("cannot write to the output directory {}", parent.display());
-        let name = parent.join(format!("{workload}-{}-{seed}", stamp()));
-        let path = output_file::numbered(&name, "", output_file::create_directory);
+        let path = output_file::numbered(&parent.join(name), "", output_file::create_directory);
         let path = path.with_context(unwritable)?;
         let lock = File::open(&path).with_context(unwritable)?;
         // The cleanup of a parallel run may be looking at the new directory.
         let directory = Self { path, _lock: Arc::new(Lock::wait(lock)) };
-        for part in ["trace", "logs", "data", "certs"] {
+        for part in parts {
             std::fs::create_dir(directory.path.join(part)).with_context(unwritable)?;
         }
         directory.become_latest();

@@ -5,6 +5,7 @@
 
 pub mod bundle;
 pub mod export;
+pub mod gate;
 pub mod logs;
 mod old_archives;
 pub mod old_runs;

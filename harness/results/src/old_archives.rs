@@ -16,6 +16,7 @@ use faultline_search::search::{self, is_search};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use crate::gate::is_gate;
 use crate::old_runs::{self, OldRun};
 use crate::state::State;
 
@@ -78,6 +79,11 @@ pub(crate) fn find(directory: &Path) -> Vec<OldArchive> {
 }
 
 impl OldArchive {
+    /// Returns a gate as the campaign that has its runs.
+    pub(crate) fn of_gate(gate: &OldRun) -> Self {
+        Self { name: gate.name(), path: gate.path.clone(), kind: Kind::Campaign }
+    }
+
     pub(crate) fn status(&self, locks: &HeldLocks) -> Status {
         let stored = self.kind.summary(&self.path).unwrap_or_default();
         // A command stores a preliminary verdict when it starts, in case it is killed.
@@ -131,7 +137,7 @@ impl Kind {
     fn by_file_names(directory: &Path) -> Option<Self> {
         if is_search(directory) {
             Some(Self::Search)
-        } else if !is_campaign(directory) {
+        } else if !is_campaign(directory) || is_gate(directory) {
             None
         } else if directory.join("audit.json").exists() {
             Some(Self::Audit)

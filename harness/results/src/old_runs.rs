@@ -15,6 +15,7 @@ use faultline_base::lock::{HeldLocks, Lock};
 use faultline_base::run_directory::{LATEST, RunInfo, logs};
 use faultline_os::ledger::{cleanup, is_open_elsewhere};
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use walkdir::WalkDir;
 
 use crate::state::State;
@@ -26,6 +27,8 @@ pub struct OldRun {
     pub info: RunInfo,
     pub state: State,
     pub started: SystemTime,
+    /// How many guarantees have a result.
+    results: usize,
     /// Measured on demand, because the data of nodes may be thousands of files.
     bytes: OnceLock<u64>,
 }
@@ -39,6 +42,15 @@ impl OldRun {
     /// Returns the size of all files, as it was at the first call.
     pub fn bytes(&self) -> u64 {
         *self.bytes.get_or_init(|| size(&self.path))
+    }
+
+    /// Says that a pass is that of a part of a gate, as in ` (2 of 10)`. Otherwise it is empty.
+    pub fn part(&self) -> String {
+        let all = self.info.plan.guarantees.len();
+        if self.state != State::Pass || self.results >= all {
+            return String::new();
+        }
+        format!(" ({} of {all})", self.results)
     }
 
     pub(crate) fn has_verdict(&self) -> bool {
@@ -83,13 +95,15 @@ fn read(entries: impl Iterator<Item = DirEntry>) -> Vec<OldRun> {
     let mut runs = Vec::new();
     for (path, info) in described {
         let Ok(started) = humantime::parse_rfc3339(&info.started) else { continue };
-        let state = match verdict(&path.join("verdict.json")) {
-            Some(verdict) => ExitCode::from(verdict).into(),
+        let stored = verdict(&path.join("verdict.json"));
+        let results = stored.as_ref().map_or(0, |stored| stored.guarantees.len());
+        let state = match stored {
+            Some(stored) => ExitCode::from(stored.verdict).into(),
             // The locks of other machines and containers are not listed.
             None if locks.include(&path) || is_open_elsewhere(&path) => State::Running,
             None => State::Error,
         };
-        runs.push(OldRun { state, started, bytes: OnceLock::new(), path, info });
+        runs.push(OldRun { state, started, results, bytes: OnceLock::new(), path, info });
     }
     runs
 }
@@ -107,13 +121,16 @@ fn description(entry: &DirEntry) -> Option<(PathBuf, RunInfo)> {
     (is_named_by_us && path.join("workload.yaml").is_file()).then_some((path, info))
 }
 
-fn verdict(path: &Path) -> Option<Verdict> {
-    #[derive(Deserialize)]
-    struct Stored {
-        verdict: Verdict,
-    }
-    let stored: Stored = serde_json::from_str(&read_text(path, RECORDED_MIB_MAX).ok()?).ok()?;
-    Some(stored.verdict)
+/// The parts of `verdict.json` that a list shows.
+#[derive(Deserialize)]
+struct Stored {
+    verdict: Verdict,
+    #[serde(default)]
+    guarantees: Vec<IgnoredAny>,
+}
+
+fn verdict(path: &Path) -> Option<Stored> {
+    serde_json::from_str(&read_text(path, RECORDED_MIB_MAX).ok()?).ok()
 }
 
 /// Returns the size of all files in a directory. Links are not followed.
@@ -138,13 +155,15 @@ pub fn prune(directory: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>>
     // The ledger of a killed run says what it left behind. It also knows runs that are alive where
     // the file system has no locks.
     let left = cleanup(directory)?;
-    let has_faults = |run: &OldRun| left.repairs.iter().any(|repair| repair.run == run.path);
+    let needed = Vec::from_iter(left.repairs.iter().map(|it| &it.run).chain(&left.running));
+    // A gate has its runs within its directory.
+    let is_needed = |run: &OldRun| needed.iter().any(|path| path.starts_with(&run.path));
     let now = SystemTime::now();
     let is_old =
         |run: &OldRun| now.duration_since(run.started).is_ok_and(|age| age >= pruning.older_than);
     let mut runs = list(directory)?;
     let mut unwanted = runs.split_off(pruning.keep.min(runs.len()));
-    unwanted.retain(|run| is_old(run) && !left.running.contains(&run.path) && !has_faults(run));
+    unwanted.retain(|run| is_old(run) && !is_needed(run));
     let mut removed = Vec::new();
     for run in unwanted {
         // A harness holds the lock also after its verdict, while it writes its reports.

@@ -237,7 +237,7 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
     ),
     (
         guarantees::NAME,
-        "Each guarantee of a gate could be played, and the system served where its rules wait.",
+        "The guarantee of the run was played to its end, and the system served where its rules wait.",
     ),
     (final_reads::NAME, "Every object was read after the last fault had healed."),
     (

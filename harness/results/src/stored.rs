@@ -8,6 +8,8 @@ use anyhow::Context;
 use checker::analysis::Judgement;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 
+pub use self::upgrade::keep_rows;
+
 /// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.
 pub fn read_verdict(directory: &Path) -> anyhow::Result<Option<Judgement>> {
     let path = directory.join("verdict.json");

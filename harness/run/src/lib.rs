@@ -18,5 +18,5 @@ mod traffic;
 mod watch;
 
 pub use self::run::{
-    Checkup, Diagnosis, Finished, Held, Options, Simulated, check_run, run, simulate,
+    Checkup, Diagnosis, Finished, Held, Options, Simulated, check_run, create_gate, run, simulate,
 };

@@ -1,4 +1,4 @@
-//! Checks a run while it goes on, for `--fail-fast` and for a search. The recorder passes every
+//! Checks a run while it goes on, for `--fail-fast`, a gate or a search. The recorder passes every
 //! event to the online checker, which has its own thread. Traces of nodes, and whatever else is not
 //! evaluated at every event, are checked several times a second.
 //!
@@ -6,20 +6,23 @@
 //! behind, gets no more events and says so. The whole run directory is then checked as for every
 //! run.
 
+use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use checker::analysis::Settings;
 use checker::history::{Event, History, Process};
 use checker::nemesis::Note;
 use checker::online::{Checker, Followed};
 use checker::report::CheckReport;
 use checker::run_checks::consensus::told_leaders;
-use checker::run_checks::invariants;
+use checker::run_checks::{guarantees, invariants, progress};
 use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::recorder::Feed;
 use faultline_base::sanitize;
+use faultline_spec::objects;
 use tokio_util::sync::CancellationToken;
 
 /// The capacity of the queue.
@@ -38,13 +41,24 @@ pub(crate) struct Watch {
 pub(crate) enum Reaction {
     /// It is reported at once, and this token stops the run.
     Stop(CancellationToken),
-    /// It only cancels this token. Invariants and the terms of leaders count too.
-    Signal(CancellationToken),
+    /// It only cancels this token. Invariants and the terms of leaders count too, and so does an
+    /// outage in the run of a guarantee.
+    Signal(CancellationToken, Option<Box<GuaranteeRun>>),
+}
+
+/// What is needed to check the run of a guarantee while it goes on.
+#[derive(Debug)]
+pub(crate) struct GuaranteeRun {
+    pub(crate) directory: PathBuf,
+    pub(crate) settings: Settings,
 }
 
 /// The lines of the nemesis so far, which have what the nodes have reported about themselves.
 #[derive(Default)]
-struct Reports {
+struct Reports<'a> {
+    guarantee: Option<&'a GuaranteeRun>,
+    /// Whether a wait has expired since the last check.
+    has_expired_wait: bool,
     lines: Vec<Event>,
     /// Whether one of them may be a violation that has not been checked.
     has_news: bool,
@@ -88,15 +102,33 @@ impl Watch {
     }
 }
 
-impl Reports {
+impl GuaranteeRun {
+    /// Returns the report of an outage that has already exceeded its limit. Only the checker knows
+    /// what excuses one, so it reads the run so far.
+    fn outage(&self) -> Option<CheckReport> {
+        let checks = objects::analyze(&self.directory, &self.settings).ok()?.judgement.checks;
+        checks.into_iter().find(|check| {
+            let limits_waits = [progress::NAME, guarantees::NAME].contains(&check.name.as_str());
+            limits_waits && check.verdict == Verdict::Invalid
+        })
+    }
+}
+
+impl Reports<'_> {
     fn add(&mut self, event: &Event) {
         if event.process == Process::Nemesis {
             self.has_news |= event.f == "leader" || Note::InvariantViolated.is(event);
+            self.has_expired_wait |= guarantees::is_expired_wait(event);
             self.lines.push(event.clone());
         }
     }
 
     fn first_violation(&mut self) -> Option<CheckReport> {
+        if std::mem::take(&mut self.has_expired_wait)
+            && let Some(outage) = self.guarantee.and_then(GuaranteeRun::outage)
+        {
+            return Some(outage);
+        }
         if !std::mem::take(&mut self.has_news) {
             return None;
         }
@@ -109,7 +141,12 @@ impl Reports {
 
 /// Runs the checker on its thread, until the first violation.
 fn watch(mut checker: Checker, events: &Receiver<Event>, reaction: &Reaction) -> Ended {
-    let reports = matches!(reaction, Reaction::Signal(_)).then(Reports::default);
+    let reports = match reaction {
+        Reaction::Stop(_) => None,
+        Reaction::Signal(_, run) => {
+            Some(Reports { guarantee: run.as_deref(), ..Reports::default() })
+        }
+    };
     let (report, failed) = match first_violation(&mut checker, reports, events) {
         Ok(report) => (report, None),
         Err(reason) => (None, Some(reason)),
@@ -121,7 +158,7 @@ fn watch(mut checker: Checker, events: &Receiver<Event>, reaction: &Reaction) ->
             stop.cancel();
             has_stopped_run = true;
         }
-        (Some(_), Reaction::Signal(signal)) => signal.cancel(),
+        (Some(_), Reaction::Signal(signal, _)) => signal.cancel(),
         (None, _) => {}
     }
     Ended { has_stopped_run, followed: checker.followed(), failed }
@@ -139,7 +176,7 @@ fn announce(report: &CheckReport) {
 /// Checks events until the first violation or the last event.
 fn first_violation(
     checker: &mut Checker,
-    mut reports: Option<Reports>,
+    mut reports: Option<Reports<'_>>,
     events: &Receiver<Event>,
 ) -> Result<Option<CheckReport>, String> {
     let mut last_check = Instant::now();
@@ -170,7 +207,6 @@ fn first_violation(
 
 #[cfg(test)]
 mod tests {
-    use checker::analysis::Settings;
     use checker::history::EventType;
     use checker::models::Model;
 
@@ -197,7 +233,7 @@ mod tests {
         for (terms, is_violated) in [([1, 2], false), ([1, 1], true)] {
             let signal = CancellationToken::new();
             let checker = Checker::new(&[Model::Register], &Settings::default());
-            let (watch, mut feed) = Watch::start(checker, Reaction::Signal(signal.clone()));
+            let (watch, mut feed) = Watch::start(checker, Reaction::Signal(signal.clone(), None));
             for (index, term) in (0..).zip(terms) {
                 feed.push(Event {
                     process: Process::Nemesis,

@@ -37,9 +37,24 @@ impl Known {
         Ok(Self::parse(path, &text))
     }
 
+    /// Takes the lines of `known` in a gate, which have no comments.
+    pub fn of_lines(lines: &[String]) -> Self {
+        Self::new(Path::new(""), lines.iter().map(|line| line.trim()))
+    }
+
+    /// Returns the line that accepts a fingerprint.
+    pub(crate) fn line_for(fingerprint: String) -> String {
+        let is_enough = Self::of_lines(std::slice::from_ref(&fingerprint)).contains(&fingerprint);
+        if is_enough { fingerprint } else { fingerprint + ANY_DETAIL }
+    }
+
     pub(crate) fn parse(path: &Path, text: &str) -> Self {
+        Self::new(path, text.lines().map(fingerprint))
+    }
+
+    fn new<'a>(path: &Path, lines: impl Iterator<Item = &'a str>) -> Self {
         let mut known = Self { path: path.into(), ..Self::default() };
-        for (mut line, number) in text.lines().map(fingerprint).zip(1..) {
+        for (mut line, number) in lines.zip(1..) {
             if let Some(signature) = line.strip_suffix(ANY_DETAIL) {
                 known.deliberately_broad.insert(number);
                 line = signature;
@@ -186,6 +201,15 @@ mod tests {
         let after_kill = list(&format!("{kind} -- no lease; needs: kill"));
         assert!(after_kill.mentions(&lease) && !after_kill.contains(&lease));
         assert!(after_kill.contains(&format!("{lease}; needs: kill")));
+    }
+
+    #[test]
+    fn line_to_paste_accepts_its_fingerprint() {
+        let status = "nodes-alive: … terminated unexpectedly with exit code 1";
+        for fingerprint in ["bank: total", status, &format!("{status} -- bad `entry` #")] {
+            let line = Known::line_for(fingerprint.into());
+            assert!(Known::of_lines(&[line]).contains(fingerprint), "{fingerprint}");
+        }
     }
 
     #[test]

@@ -40,7 +40,7 @@ use super::{Exit, failure, run_failed, usage};
         it did not run or reproduce the violation, 4 it could not be written"
 )]
 pub(super) struct BundleArguments {
-    /// The directory of a run with a violation
+    /// The directory of a run with a violation, or of a gate with one
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
     /// Output file [default: WORKLOAD-SEED.tar.gz, with a number if that exists]
@@ -140,8 +140,8 @@ impl<'a> Request<'a> {
         let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
         refuse_links(&stored_run.dir).map_err(|error| format!("{error:#}"))?;
         let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
-        let violations =
-            wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
+        let named = arguments.violation.clone().or_else(|| stored_run.new_violation());
+        let violations = wanted(&run_verdict, &stored_run.run_verdict, named.as_deref())?;
         let violations = violations.iter().map(|it| kind_of(it)).collect();
 
         let is_trusted = arguments.trust || stored_run.workload.system.is_reference();

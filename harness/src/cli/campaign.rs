@@ -21,6 +21,7 @@ use faultline_spec::yaml::Setting;
 use faultline_systems::load::load_with;
 use faultline_systems::raft::PlantedBug;
 
+use super::gate::{Loaded, assignments};
 use super::output::OutputArguments;
 use super::playable::Fitting;
 use super::signals::interrupt_in_background;
@@ -72,6 +73,9 @@ pub(super) struct CampaignArguments {
     /// repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
+    /// Test only these guarantees of a gate, separated by commas
+    #[arg(long, value_name = "NAMES", value_parser = |text: &str| Ok::<_, String>(Setting::only(text)))]
+    only: Option<Setting>,
     /// Plant this bug in every reference node (docs/node.md)
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
@@ -137,6 +141,13 @@ pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
     for warning in known.unmatched(results) {
         err!("faultline: {}", sanitize::line(&warning));
     }
+}
+
+pub(super) fn check_jobs_of_existing_cluster(jobs: Option<u16>) -> Result<(), ExitCode> {
+    if jobs > Some(1) {
+        return Err(usage("an existing cluster allows only one run at a time: leave out --jobs"));
+    }
+    Ok(())
 }
 
 pub(super) fn campaign(arguments: &CampaignArguments) -> Exit {
@@ -226,9 +237,12 @@ impl CampaignArguments {
             let workload =
                 load_with(&earlier.workload, &settings.collect::<Option<Vec<_>>>()?, None);
             let mut inventory = Inventory::new(self.label.label.clone());
-            Case::of_build(&earlier.workload, &workload.ok()?, variant.clone(), &mut inventory).ok()
+            // The revision shows whether `known` has changed.
+            let variant = Variant { known: earlier.variant.known.clone(), ..variant.clone() };
+            Case::of_build(&earlier.workload, &workload.ok()?, variant, &mut inventory).ok()
         };
-        plan.cases.iter().any(|case| case.as_named().variant == variant)
+        let of_command = |case: &Case| Variant { guarantee: None, ..case.as_named().variant };
+        plan.cases.iter().any(|case| of_command(case) == of_command(earlier))
             && planned_now().as_ref() == Some(earlier)
     }
 
@@ -250,14 +264,11 @@ impl CampaignArguments {
         let mut cases = Vec::new();
         let mut jobs = self.jobs.map(usize::from);
         for set in sets {
-            let settings = [self.settings.clone(), set].concat();
+            let settings = [self.settings.clone(), set, Vec::from_iter(self.only.clone())].concat();
             let mut workloads = super::run::load(&file.workloads, &settings, None)?;
             let settings = self.prepare(&mut workloads, &settings)?;
             if !self.simulate && workloads.iter().any(|(_, one)| one.system.is_existing_cluster()) {
-                if self.jobs > Some(1) {
-                    let why = "an existing cluster allows only one run at a time: leave out --jobs";
-                    return Err(usage(why));
-                }
+                check_jobs_of_existing_cluster(self.jobs)?;
                 jobs = Some(1);
             }
             jobs = jobs.or_else(|| workloads.iter().find_map(|(_, one)| default_jobs(one)));
@@ -265,8 +276,11 @@ impl CampaignArguments {
                 for ((file, workload), settings) in workloads.iter().zip(&settings) {
                     let variant = self.variant(settings, program.clone());
                     variant.check(workload).map_err(usage)?;
-                    let case = Case::of_build(file, workload, variant, &mut inventory);
-                    cases.push(case.map_err(usage)?);
+                    Loaded { file, workload, settings }.parts(None).map_err(diagnosed)?;
+                    for variant in variant.for_each_guarantee(workload) {
+                        let case = Case::of_build(file, workload, variant, &mut inventory);
+                        cases.push(case.map_err(usage)?);
+                    }
                 }
             }
         }
@@ -334,12 +348,10 @@ impl CampaignArguments {
     fn variant(&self, settings: &[Setting], program: Option<PathBuf>) -> Variant {
         Variant {
             plant: self.plant.map(|bug| bug.to_string()),
-            mutant: None,
             simulated: self.simulate,
             program,
-            settings: settings.iter().map(|setting| setting.flag().1.to_string()).collect(),
-            revision: None,
-            build: None,
+            settings: assignments(settings),
+            ..Variant::default()
         }
     }
 

@@ -13,7 +13,9 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
-use faultline_results::report;
+use faultline_results::gate::{Gate, is_gate};
+use faultline_results::report::{self, RunRecord};
+use faultline_results::stored::keep_rows;
 use faultline_spec::{map_file, objects};
 
 use super::follow::{FollowOutcome, follow};
@@ -26,7 +28,8 @@ use super::{Exit, run_failed, usage, usage_in_lines};
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct CheckArguments {
-    /// A run directory, or a history file in any supported format (docs/histories.md)
+    /// The directory of a run or a gate, or a history file in any supported format
+    /// (docs/histories.md)
     path: PathBuf,
     #[command(flatten)]
     checking: ModelArguments,
@@ -76,6 +79,19 @@ impl Default for LimitArguments {
 }
 
 impl LimitArguments {
+    /// Returns the arguments that give another process the same limits.
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let usual = Self::default();
+        let mut arguments = Vec::new();
+        if self.time_limit != usual.time_limit {
+            arguments.push(format!("--time-limit={}", humantime::format_duration(self.time_limit)));
+        }
+        if self.memory_limit != usual.memory_limit {
+            arguments.push(format!("--memory-limit={}", self.memory_limit));
+        }
+        arguments
+    }
+
     pub(super) fn limits(&self) -> Limits {
         Limits::default().with_time(self.time_limit).with_memory_bytes(self.memory_limit)
     }
@@ -130,6 +146,9 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
     settings.certify = arguments.certificate.is_some();
     settings.measure_power = !arguments.no_notices && shows_details;
 
+    if is_gate(&arguments.path) {
+        return check_gate(arguments, &settings);
+    }
     if arguments.draft_map {
         settings.measure_power = false;
         out!("{}", map_file::draft(&arguments.path, &settings).map_err(usage)?.trim_end());
@@ -147,8 +166,9 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
     }
 
     // Input that cannot be read is malformed.
-    let analysis = objects::analyze(&arguments.path, &settings)
+    let mut analysis = objects::analyze(&arguments.path, &settings)
         .map_err(|error| usage(with_hint(arguments, error.to_string())))?;
+    keep_rows(&mut analysis.judgement, &arguments.path);
     if !analysis.readings.is_empty() {
         let lines = analysis.readings.join("\n  ");
         arguments
@@ -172,6 +192,29 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
     write_requested_files(arguments, &settings, &analysis)
+}
+
+/// Checks each run of a gate again.
+fn check_gate(arguments: &CheckArguments, settings: &Settings) -> Exit {
+    let CheckArguments { path, certificate, drawings, follow, draft_map, output, .. } = arguments;
+    if certificate.is_some() || drawings.is_some() || *follow || *draft_map {
+        let run = path.join("guarantees/NAME");
+        return Err(usage(format!("a gate has many histories: name one run, {}", run.display())));
+    }
+    let check = |run: &Path| Ok(Some(objects::analyze(run, settings)?.judgement));
+    let gate = Gate::read_with(path, &check).map_err(usage)?;
+    if let Some(file) = &arguments.report {
+        report::write_page_of_gate(&gate, file).map_err(run_failed)?;
+    }
+    if output.is_verbose() {
+        let screen = Screen::of(&io::stdout());
+        gate.rows.iter().for_each(|row| out!("{}", report::gate_row(row, &gate.info, &screen)));
+    }
+    let code = gate.exit_code();
+    if !output.json(&gate.verdict()) {
+        output.show(&RunRecord::of_gate(gate, path, Duration::ZERO));
+    }
+    Ok(code)
 }
 
 /// Offers a draft for a file in no native format.

@@ -98,6 +98,7 @@ impl ClusterArguments {
             limits: LimitArguments::default().limits(),
             trust: self.trust,
             campaign_hash: None,
+            gates: None,
             command,
         }
     }

@@ -45,6 +45,7 @@ pub(super) fn try_system(name: &str, arguments: &DoctorArguments) -> Exit {
         limits: LimitArguments::default().limits(),
         trust: false,
         campaign_hash: None,
+        gates: None,
         command: &|_, _, _| String::new(),
     };
     run_options.prepare(&request)?;

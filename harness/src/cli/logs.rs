@@ -1,6 +1,6 @@
 //! `faultline logs RUN`
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -24,7 +24,7 @@ const ROWS_AROUND: usize = 100;
 #[command(after_help = "Times are seconds since the run began, as in every report.\n\n\
         Exit codes: 0 shown, 2 bad usage or malformed input")]
 pub(super) struct LogsArguments {
-    /// The directory of a run
+    /// The directory of a run, or of a gate for its first failing guarantee
     #[arg(default_value = "runs/latest")]
     run: PathBuf,
     /// Show the 100 most relevant lines around the first `violation`, or around a time
@@ -83,7 +83,7 @@ pub(super) fn logs(arguments: &LogsArguments) -> Exit {
 
 impl LogsArguments {
     fn read(&self) -> anyhow::Result<MergedLog> {
-        let run = &self.run;
+        let run = &super::gate::run_within(&self.run).map_err(anyhow::Error::msg)?;
         ensure!(
             run.join("run.json").exists(),
             "{} is not the directory of a run, such as runs/latest; those of a campaign or a search are trials/*/latest",
@@ -97,19 +97,19 @@ impl LogsArguments {
                 info.plan.nodes.join(", ")
             );
         }
-        MergedLog::read(run, &info, self.verdict()?)
+        MergedLog::read(run, &info, self.verdict(run)?)
     }
 
     /// Returns the stored verdict, unless checking again shows the first violation better. Versions
     /// without incidents proved the last stale read, and a killed run was never checked.
-    fn verdict(&self) -> anyhow::Result<Option<Judgement>> {
-        let stored = read_verdict(&self.run)?;
+    fn verdict(&self, run: &Path) -> anyhow::Result<Option<Judgement>> {
+        let stored = read_verdict(run)?;
         let is_outdated = match stored.as_ref().filter(|it| it.verdict == Verdict::Invalid) {
             Some(failed) => failed.incidents.is_empty() && !failed.faults.is_empty(),
             None => matches!(self.around, Some(Moment::Violation)),
         };
         if is_outdated
-            && let Ok(analysis) = objects::analyze(&self.run, &Settings::default())
+            && let Ok(analysis) = objects::analyze(run, &Settings::default())
             && analysis.judgement.verdict == Verdict::Invalid
         {
             return Ok(Some(analysis.judgement));

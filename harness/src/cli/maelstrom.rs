@@ -157,6 +157,7 @@ pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
         limits: Limits::default(),
         trust: false,
         campaign_hash: None,
+        gates: None,
         command: &|_, _, seed| {
             again(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()), seed)
         },

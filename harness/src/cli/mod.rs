@@ -24,6 +24,7 @@ mod failure;
 mod field_arguments;
 mod first_process;
 mod follow;
+mod gate;
 mod groups;
 mod guard;
 mod input_limits;

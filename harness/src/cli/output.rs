@@ -6,10 +6,12 @@ use std::path::Path;
 
 use checker::analysis::Judgement;
 use checker::report::Warning;
+use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
+use faultline_results::gate::Gate;
 use faultline_results::report::{self, Invocation, Outcome, RunRecord};
 use serde::Serialize;
 
@@ -80,11 +82,26 @@ impl ReportOutput {
         directory: Option<&Path>,
         verdict: &Judgement,
     ) {
-        let stdout = std::io::stdout();
-        let defaults_to_short = !self.full && stdout.is_terminal();
-        let is_short = self.short || defaults_to_short;
-        let form = if is_short { report::short } else { report::terminal };
-        out!("{}", form(info, directory, verdict, &Screen::of(&stdout)).trim_end());
+        let form = if self.is_short() { report::short } else { report::terminal };
+        out!("{}", form(info, directory, verdict, &Screen::of(&std::io::stdout())).trim_end());
+    }
+
+    /// Prints what follows the rows of a gate: the report of its first failure, or with `--full`
+    /// those of all runs, and then its verdict.
+    pub(super) fn gate(self, gate: &Gate) {
+        let worst = gate.worst_row().filter(|row| row.standing.exit_code() != ExitCode::Valid);
+        for row in if self.full { gate.rows.iter().collect() } else { Vec::from_iter(worst) } {
+            let (Some(path), Some(verdict)) = (&row.path, &row.verdict) else { continue };
+            let directory = gate.directory.join(path);
+            let info = RunInfo::read(&directory).ok();
+            out!("\nThe run of {}", sanitize::line(&row.guarantee.name));
+            Self { short: !self.full, ..self }.report(info.as_ref(), Some(&directory), verdict);
+        }
+        out!("{}", report::gate_closing(gate, !self.is_short(), &Screen::of(&std::io::stdout())));
+    }
+
+    fn is_short(self) -> bool {
+        self.short || !self.full && std::io::stdout().is_terminal()
     }
 
     /// Prints the result of a run.
@@ -96,6 +113,8 @@ impl ReportOutput {
         if self.quiet {
             out!("{}", run.line(&screen));
             warn(run.warnings());
+        } else if let Outcome::Gate(gate) = &run.outcome {
+            self.gate(gate);
         } else if let Outcome::Checked { directory, info, run_verdict } = &run.outcome {
             // A run that failed has no report: standard error has the reason.
             self.report(Some(info), Some(directory), run_verdict);

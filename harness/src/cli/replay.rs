@@ -27,7 +27,7 @@ use super::{Exit, usage};
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct ReplayArguments {
-    /// The directory of the run
+    /// The directory of the run, or of a gate for its first failing guarantee
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
     /// Number of replays
@@ -99,7 +99,8 @@ async fn replay_all(
         let file = stored_run.dir.join("workload.yaml");
         let run = perform(workload, &file, info.seed, &options, &interrupt, &mut None).await;
         // The first violation is the one that a report shows.
-        let run = run.reproducing(run_verdict.first_fingerprint().as_slice());
+        let first = stored_run.new_violation().or_else(|| run_verdict.first_fingerprint());
+        let run = run.reproducing(first.as_slice());
         arguments.output.show(&run);
 
         code = code.merge(run.exit_code());
@@ -148,6 +149,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         commit: super::COMMIT,
         fail_fast: false,
         ends_after_violation: false,
+        is_in_gate: false,
         watches: true,
         hold: false,
         publish: Default::default(),

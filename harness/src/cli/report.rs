@@ -9,6 +9,7 @@ use clap::Args;
 use faultline_base::console::out;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::{output_file, sanitize};
+use faultline_results::gate::{Gate, is_gate};
 use faultline_results::report;
 use faultline_search::campaign::{Results, Summary, is_campaign};
 use faultline_search::nights::Compared;
@@ -25,7 +26,7 @@ use super::{Exit, run_failed, usage, usage_in_lines};
 #[command(after_help = "Exit codes: 0 written, 2 bad usage or malformed input, 4 it could not be \
         written. `faultline check` returns the verdict")]
 pub(super) struct ReportArguments {
-    /// The directory of a run or a campaign, or a history file in any supported format
+    /// The directory of a run, a gate or a campaign, or a history file in any supported format
     /// (docs/histories.md)
     path: PathBuf,
     /// Write only the HTML report, to this file [default: report.html and summary.md in a run
@@ -48,12 +49,34 @@ pub(super) struct ReportArguments {
 }
 
 pub(super) fn report(arguments: &ReportArguments) -> Exit {
+    if is_gate(&arguments.path) {
+        return gate(arguments);
+    }
     if is_campaign(&arguments.path) {
         return campaign(arguments);
     }
     let run_verdict = run_verdict(arguments).map_err(usage_in_lines)?;
     let file = write(arguments, &run_verdict).map_err(run_failed)?;
     out!("report       {}", sanitize::line(&file.display()));
+    Ok(ExitCode::Valid)
+}
+
+/// Writes the reports of a gate again.
+fn gate(arguments: &ReportArguments) -> Exit {
+    let ReportArguments { path, out, junit, checking, .. } = arguments;
+    if let Some(reason) = checking.contradiction(path) {
+        return Err(usage(reason));
+    }
+    let gate = Gate::read(path).map_err(usage)?;
+    let written = match out {
+        Some(file) => report::write_page_of_gate(&gate, file).map(|()| file.clone()),
+        None => report::write_gate(&gate).map(|()| path.join("report.html")),
+    };
+    let page = written.map_err(run_failed)?;
+    if let Some(file) = junit {
+        report::write_junit_of_gate(gate, file).map_err(run_failed)?;
+    }
+    out!("report       {}", sanitize::line(&page.display()));
     Ok(ExitCode::Valid)
 }
 

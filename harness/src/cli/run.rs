@@ -1,5 +1,6 @@
 //! `faultline run FILE…`
 
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
 use std::io::ErrorKind;
 use std::os::unix::fs::PermissionsExt;
@@ -23,6 +24,7 @@ use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_run::cluster::{SetupFailure, StartError};
 use faultline_run::{Finished, Held, Options};
+use faultline_search::campaign::Shard;
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::{Diagnostics, FileKind, Setting};
 use faultline_systems::load;
@@ -30,13 +32,15 @@ use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 
+use super::campaign::check_jobs_of_existing_cluster;
 use super::command::{out_flag, quoted, workload_flags};
+use super::gate::{GateRequest, Loaded, has_parts};
 use super::output::ReportOutput;
 use super::playable::Fitting;
 use super::port_arguments::PortArguments;
 use super::refused::Refused;
 use super::signals::{interrupt_on_signals, next_signal};
-use super::{Exit, run_failed, usage};
+use super::{Exit, diagnosed, run_failed, usage};
 
 /// Arguments of a run.
 #[derive(Debug, Args)]
@@ -56,6 +60,14 @@ pub(super) struct RunArguments {
     /// Test only these guarantees of a gate, separated by commas
     #[arg(long, value_name = "NAMES", value_parser = |text: &str| Ok::<_, String>(Setting::only(text)))]
     only: Option<Setting>,
+    /// Maximum number of guarantees that run at once [default: as many as CPU, memory and disk
+    /// allow]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// Run one of N shards of the guarantees and workloads, such as 2/4; `auto` reads it from
+    /// Kubernetes, Slurm, GitLab or Buildkite
+    #[arg(long, value_name = "I/N", value_parser = |text: &str| text.parse::<Shard>())]
+    shard: Option<Shard>,
     #[command(flatten)]
     options: RunOptions,
     /// Plant this bug in every reference node; `faultline list bugs` lists them
@@ -71,8 +83,8 @@ pub(super) struct RunArguments {
     /// Inject faults into existing clusters without asking for confirmation
     #[arg(long)]
     trust: bool,
-    /// Marks a run within a campaign, which has already probed this machine and computed this
-    /// binary's SHA-256
+    /// Marks a run within a gate or a campaign, which has already probed this machine and computed
+    /// this binary's SHA-256
     #[arg(long, value_name = "SHA256", hide = true)]
     trial: Option<String>,
 }
@@ -126,7 +138,7 @@ pub(super) struct RunOptions {
     /// Do not measure the mutation score, which a search does not report
     #[arg(long, hide = true)]
     no_notices: bool,
-    /// Begin no further rule after a violation, as the runs of a search do
+    /// Begin no further rule after a violation, as the runs of a gate or a search do
     #[arg(long, hide = true)]
     end_after_violation: bool,
     /// Do not watch the healed system after the last rule, as the runs of a search do
@@ -154,6 +166,18 @@ pub(super) struct Request<'a> {
     pub(super) campaign_hash: Option<String>,
     /// Returns the command that repeats the run of one seed.
     pub(super) command: &'a dyn Fn(&Path, &Workload, u64) -> String,
+    /// None if each workload is a single run.
+    pub(super) gates: Option<Gates>,
+}
+
+/// How the gates among the workloads are played.
+pub(super) struct Gates {
+    /// The settings with which each file was loaded.
+    settings: BTreeMap<PathBuf, Vec<Setting>>,
+    /// The arguments that each run of a guarantee gets.
+    arguments: Vec<String>,
+    jobs: Option<usize>,
+    shard: Shard,
 }
 
 pub(super) fn run(arguments: &RunArguments) -> Exit {
@@ -166,19 +190,31 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
     let mut workloads =
         load_each(&arguments.files, |file| read(file, &arguments.settings(), only_seed))?;
 
-    // A campaign has chosen the links of its runs.
+    // A campaign has chosen the links and the guarantee of each run.
+    let mut settings = BTreeMap::new();
     if !is_in_campaign {
         for (file, workload) in &mut workloads {
             let fitting = Fitting { file, only_seed, out: &options.out, assumed: &options.assumed };
-            fitting.fit(workload, &arguments.settings());
+            settings.insert(file.clone(), fitting.fit(workload, &arguments.settings()));
         }
+        arguments.check_jobs(&workloads)?;
     }
 
     let loaded = Vec::from_iter(workloads.iter().map(|(_, workload)| workload));
     let programs =
         arguments.binaries.programs(&loaded, arguments.plant.is_some()).map_err(usage)?;
+    let shard = arguments.shard.unwrap_or(Shard::WHOLE);
+    let mut gates = None;
+    if options.hold && !is_in_campaign {
+        workloads = one_by_one(&workloads, &settings, only_seed)?;
+    } else if !is_in_campaign {
+        let jobs = arguments.jobs.map(usize::from);
+        gates = Some(Gates { settings, arguments: arguments.of_each_guarantee(), jobs, shard });
+    }
+    keep_shard(&mut workloads, shard, gates.is_some());
     options.run(&Request {
         workloads,
+        gates,
         programs,
         plant: arguments.plant,
         mutant: arguments.sabotage,
@@ -188,6 +224,35 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
         campaign_hash: arguments.trial.clone(),
         command: &|file, workload, seed| arguments.command(file, workload, seed),
     })
+}
+
+/// Replaces each gate by the workloads of its guarantees. A cluster can be held only by the process
+/// that has started it.
+fn one_by_one(
+    workloads: &[(PathBuf, Workload)],
+    settings: &BTreeMap<PathBuf, Vec<Setting>>,
+    only_seed: Option<u64>,
+) -> Result<Vec<(PathBuf, Workload)>, ExitCode> {
+    let mut all = Vec::new();
+    for (file, workload) in workloads {
+        let parts = Loaded { file, workload, settings: &settings[file] }.parts(only_seed);
+        all.extend(parts.map_err(diagnosed)?.into_iter().map(|part| (file.clone(), part.workload)));
+    }
+    Ok(all)
+}
+
+/// Keeps the single runs of a shard, and the gates of which it has a guarantee.
+fn keep_shard(workloads: &mut Vec<(PathBuf, Workload)>, shard: Shard, plays_gates: bool) {
+    let mut places = 0..;
+    workloads.retain(|(_, workload)| {
+        if plays_gates && has_parts(workload) {
+            return (0..workload.chosen_guarantees().count() as u64).any(|place| shard.has(place));
+        }
+        places.next().is_some_and(|place| shard.has(place))
+    });
+    if workloads.is_empty() {
+        err!("faultline: shard {shard} has nothing to run, because the others have it all");
+    }
 }
 
 /// Moves this process into the namespaces that the workloads need. It must have one thread only.
@@ -201,11 +266,7 @@ pub(super) fn own_namespaces<'a>(
         return Ok(());
     }
     // Fetch the images first, because registries cannot be reached from the network namespace.
-    for (file, workload) in &local {
-        resources::check_limits().map_err(|it| Refused::for_lack(file, workload, &it))?;
-        load::images(workload)
-            .map_err(|why| Refused::because(file, workload, &format!("{why:#}")))?;
-    }
+    fetch_images(local.iter().copied())?;
     connection_owner::prepare();
     own_user_namespace();
     if let Some((file, workload)) = local.iter().find(|(_, workload)| workload.needs_switch())
@@ -213,6 +274,17 @@ pub(super) fn own_namespaces<'a>(
     {
         let why = format!("cannot create a network namespace: {error} (see `faultline doctor`)");
         return Err(Refused::because(file, workload, &why));
+    }
+    Ok(())
+}
+
+fn fetch_images<'a>(
+    workloads: impl IntoIterator<Item = (&'a Path, &'a Workload)>,
+) -> Result<(), Refused> {
+    for (file, workload) in workloads {
+        resources::check_limits().map_err(|it| Refused::for_lack(file, workload, &it))?;
+        load::images(workload)
+            .map_err(|why| Refused::because(file, workload, &format!("{why:#}")))?;
     }
     Ok(())
 }
@@ -295,7 +367,7 @@ pub(super) async fn perform(
             Outcome::Checked { directory: directory.path().into(), info: info.into(), run_verdict }
         }
         Err(error) => {
-            explain_failure(&error, &options.command);
+            explain_failure(&error, options);
             let is_start_failure = error.chain().any(|cause| cause.is::<StartError>());
             if shortage.is_none() {
                 super::links::explain_shared_network(workload, is_start_failure);
@@ -322,7 +394,7 @@ pub(super) async fn perform(
     match report::write_junit_of_run(&run) {
         Ok(()) => run,
         Err(error) => {
-            explain_failure(&error, &options.command);
+            explain_failure(&error, options);
             RunRecord { outcome: Outcome::Failed(sanitize::line(&format!("{error:#}"))), ..run }
         }
     }
@@ -346,16 +418,59 @@ impl RunArguments {
         self.settings.iter().chain(&self.duration).chain(&self.only).cloned().collect()
     }
 
+    fn check_jobs(&self, workloads: &[(PathBuf, Workload)]) -> Result<(), ExitCode> {
+        if self.jobs.is_some() && !workloads.iter().any(|(_, workload)| has_parts(workload)) {
+            return Err(usage("--jobs has no effect without a gate: use `faultline campaign`"));
+        }
+        if workloads.iter().any(|(_, workload)| workload.system.is_existing_cluster()) {
+            check_jobs_of_existing_cluster(self.jobs)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the arguments that the runs of a gate get as they were given.
+    fn of_each_guarantee(&self) -> Vec<String> {
+        let options = &self.options;
+        let mut arguments = self.limits.arguments();
+        if options.retries > 0 {
+            arguments.push(format!("--retries={}", options.retries));
+        }
+        if options.compress {
+            arguments.push("--compress".into());
+        }
+        arguments
+    }
+
     /// Returns the command that repeats the run of one seed.
     fn command(&self, file: &Path, workload: &Workload, seed: u64) -> String {
         let mut command = format!("faultline run {} --seed {seed}", quoted(file));
-        command += &workload_flags(&self.settings(), self.plant);
+        let mut settings = self.settings();
+        // The gate has added these for what the machine lacks, which the user may install.
+        if self.trial.is_some() {
+            settings.retain(|setting| setting.last_key() != "not_played");
+        }
+        // With `--hold`, the guarantees of a gate are runs of this process.
+        if let Some(only) = workload.only.as_ref().filter(|_| self.options.hold) {
+            settings.retain(|setting| setting.first_key() != "only");
+            settings.push(Setting::only(&only.join(",")));
+        }
+        command += &workload_flags(&settings, self.plant);
         command += &self.binaries.flags(workload);
         command += &self.options.flags(self.trust);
+        if let Some(shard) = self.shard.filter(|_| has_parts(workload)) {
+            command += &format!(" --shard {shard}");
+        }
         if workload.runs.is_some() {
             command += " --repeat 1";
         }
         command
+    }
+}
+
+impl Request<'_> {
+    /// Returns how a workload is played, if it gets a run for each guarantee.
+    fn gates_of(&self, workload: &Workload) -> Option<&Gates> {
+        self.gates.as_ref().filter(|_| has_parts(workload))
     }
 }
 
@@ -397,7 +512,9 @@ impl RunOptions {
     pub(super) fn flags(&self, trust: bool) -> String {
         let switches = [(" --fail-fast", self.fail_fast), (" --trust", trust)];
         let given = switches.into_iter().filter_map(|(flag, is_given)| is_given.then_some(flag));
-        out_flag(&self.out) + &String::from_iter(given)
+        // Another command has chosen the directory of a run that shares prepared clusters.
+        let out = if self.prepared.is_some() { String::new() } else { out_flag(&self.out) };
+        out + &String::from_iter(given)
     }
 
     /// Makes sure that the runs are possible and wanted, and enters their namespaces.
@@ -428,7 +545,10 @@ impl RunOptions {
         super::trust::ask_before_faults(workloads().map(|(_, workload)| workload), request.trust)?;
         super::cleanup::clean_before_run(&self.out);
         refuse_mixed_clusters(&request.workloads)?;
-        own_namespaces(workloads()).map_err(report)
+        // The runs of a gate enter their own, and would all fetch the same images.
+        let (gates, single_runs): (Vec<_>, Vec<_>) =
+            workloads().partition(|(_, workload)| request.gates_of(workload).is_some());
+        fetch_images(gates).and_then(|()| own_namespaces(single_runs)).map_err(report)
     }
 
     /// Refuses to replace the report of another program, unless the user has named it.
@@ -469,10 +589,17 @@ impl RunOptions {
                     break;
                 }
 
-                self.output.announce(&format!("{} with seed {seed}", workload.name));
                 let options = self.options(request, file, (request.command)(file, workload, seed));
                 let mut held = None;
-                let run = self.attempt(workload, file, seed, &options, &interrupt, &mut held).await;
+                let run = match request.gates_of(workload) {
+                    Some(gates) => {
+                        self.gate(gates, file, workload, seed, &options).play(&interrupt)
+                    }
+                    None => {
+                        self.output.announce(&format!("{} with seed {seed}", workload.name));
+                        self.attempt(workload, file, seed, &options, &interrupt, &mut held).await
+                    }
+                };
                 self.output.show(&run);
 
                 let wants_hold = self.hold && run.exit_code() != ExitCode::Valid;
@@ -481,7 +608,7 @@ impl RunOptions {
                         "faultline: nothing is held, because no check failed while the cluster ran"
                     );
                 }
-                if run.shortage.is_some() {
+                if run.ends_command() {
                     interrupt.cancel();
                 }
                 // The cluster is held even if the reports could not be written.
@@ -498,6 +625,25 @@ impl RunOptions {
             err!("faultline: cannot write the job summary: {error}");
         }
         Ok(invocation.exit_code())
+    }
+
+    fn gate<'a>(
+        &self,
+        gates: &'a Gates,
+        file: &'a Path,
+        workload: &'a Workload,
+        seed: u64,
+        options: &'a Options,
+    ) -> GateRequest<'a> {
+        GateRequest {
+            gate: Loaded { file, workload, settings: &gates.settings[file] },
+            seed,
+            options,
+            arguments: gates.arguments.clone(),
+            jobs: gates.jobs,
+            shard: gates.shard,
+            output: self.output,
+        }
     }
 
     /// Performs a run, and repeats it as `--retries` allows. Every attempt keeps its directory.
@@ -555,6 +701,8 @@ impl RunOptions {
             commit: super::COMMIT,
             fail_fast: self.fail_fast,
             ends_after_violation: self.end_after_violation,
+            is_in_gate: request.campaign_hash.is_some()
+                && request.workloads.iter().any(|(_, workload)| workload.only.is_some()),
             watches: !self.no_watch,
             hold: self.hold,
             publish: self.ports.options(),
@@ -599,9 +747,13 @@ pub(super) fn explain_start_failure(error: &anyhow::Error) {
     }
 }
 
-fn explain_failure(error: &anyhow::Error, command: &str) {
+fn explain_failure(error: &anyhow::Error, options: &Options) {
     explain_start_failure(error);
-    err!("faultline: the run failed; again with: {}", sanitize::line(&command));
+    err!("faultline: the run failed; again with: {}", sanitize::line(&options.command));
+    // A gate has the last word about its runs.
+    if options.is_in_gate {
+        return;
+    }
     let is_of_node = error.chain().any(|cause| cause.is::<StartError>()) && !error.is::<Shortage>();
     let culprit = if is_of_node { "a node did not start" } else { "the run failed" };
     err!("verdict      none: {culprit}, and nothing was checked");

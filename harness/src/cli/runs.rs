@@ -42,7 +42,7 @@ pub(super) fn text(runs: &[OldRun]) -> String {
         let size = format!("{:.1} MB", run.bytes() as f64 / 1e6);
         let path = sanitize::line(&run.path.display());
         let result = if is_up(run) { "UP" } else { run.state.word() };
-        table.add_row([result.to_string(), run.info.seed.to_string(), size, path]);
+        table.add_row([format!("{result}{}", run.part()), run.info.seed.to_string(), size, path]);
     }
     table.trim_fmt()
 }

@@ -35,7 +35,7 @@ use super::{Exit, failure, run_failed, usage};
         themselves failed"
 )]
 pub(super) struct ShrinkArguments {
-    /// The directory of a run with a violation or an outage
+    /// The directory of a run with a violation or an outage, or of a gate with one
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
     /// Time limit for shrinking, excluding the final runs that measure the result
@@ -84,7 +84,8 @@ fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, Programs, BTreeSet<St
     }
 
     let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
-    let violations = wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
+    let named = arguments.violation.clone().or_else(|| stored_run.new_violation());
+    let violations = wanted(&run_verdict, &stored_run.run_verdict, named.as_deref())?;
     let programs = arguments.binaries.for_replay(&stored_run)?;
     Ok((stored_run, programs, violations))
 }

@@ -7,6 +7,10 @@ use faultline_base::console::err;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
+/// What a run says at the first signal.
+pub(super) const INTERRUPTED: &str =
+    "faultline: interrupted: healing faults, then checking the history so far";
+
 /// Like [`interrupt_on_signals`], for a command without an async runtime.
 pub(super) fn interrupt_in_background() -> std::io::Result<CancellationToken> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -26,7 +30,7 @@ pub(super) fn interrupt_on_signals() -> CancellationToken {
         if !token.is_cancelled() {
             let again =
                 if std::io::stderr().is_terminal() { " (interrupt again to abort)" } else { "" };
-            err!("faultline: interrupted: healing faults, then checking the history so far{again}");
+            err!("{INTERRUPTED}{again}");
             token.cancel();
         }
         signals.next().await;

@@ -12,6 +12,7 @@ use faultline_base::sanitize;
 use faultline_os::processes::Programs;
 use faultline_results::report::{self, Outcome, RunRecord};
 use faultline_run::{Finished, Options, Simulated, simulation};
+use faultline_search::campaign::{Acceptance, Known, Shard};
 use faultline_search::runner::Runner;
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
@@ -20,9 +21,10 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
+use super::gate::{GateRequest, Loaded, Part, has_parts};
 use super::output::ReportOutput;
 use super::run::{check_out, fresh_seed, load};
-use super::{Exit, run_failed, usage};
+use super::{Exit, diagnosed, run_failed, usage};
 
 /// Arguments of a simulation.
 #[derive(Debug, Args)]
@@ -57,6 +59,12 @@ pub(super) struct SimulateArguments {
     plant: Option<PlantedBug>,
     #[command(flatten)]
     limits: super::check::LimitArguments,
+    /// Maximum number of parallel simulations [default: the number of CPUs]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// Marks a run within a gate or a campaign
+    #[arg(long, hide = true)]
+    trial: bool,
 }
 
 pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
@@ -72,8 +80,12 @@ pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
         let reason = "nothing was simulated: use `faultline run`, which supports all of this";
         return Err(usage(reason));
     }
-    let simulated = workloads.iter().map(|(file, workload)| arguments.simulate(file, workload));
-    Ok(simulated.fold(ExitCode::Valid, ExitCode::merge))
+    let mut code = ExitCode::Valid;
+    for (file, workload) in &workloads {
+        let loaded = Loaded { file, workload, settings: &arguments.settings() };
+        code = code.merge(arguments.simulate_file(loaded)?);
+    }
+    Ok(code)
 }
 
 /// How one simulation was started, and how long it took.
@@ -88,26 +100,61 @@ impl SimulateArguments {
         self.settings.iter().chain(&self.only).cloned().collect()
     }
 
+    /// With many seeds, each guarantee of a gate has a summary of its own.
+    fn simulate_file(&self, loaded: Loaded<'_>) -> Exit {
+        let Loaded { file, workload, settings } = loaded;
+        let first = self.seed.or(workload.seed).unwrap_or_else(fresh_seed);
+        if self.trial || !has_parts(workload) {
+            let whole = Part { workload: workload.clone(), settings: settings.into() };
+            return Ok(self.simulate(file, &whole, first));
+        }
+        if self.repeat == 1 {
+            return Ok(self.simulate_gate(loaded, first));
+        }
+        let parts = loaded.parts(None).map_err(diagnosed)?;
+        let codes = parts.iter().map(|part| self.simulate(file, part, first));
+        Ok(codes.fold(ExitCode::Valid, ExitCode::merge))
+    }
+
+    fn simulate_gate(&self, gate: Loaded<'_>, seed: u64) -> ExitCode {
+        let request = GateRequest {
+            gate,
+            seed,
+            options: &self.options(gate.file, gate.settings, seed),
+            arguments: self.limits.arguments(),
+            jobs: self.jobs.map(usize::from),
+            shard: Shard::WHOLE,
+            output: self.output,
+        };
+        // Its runs are processes that end with this one.
+        let run = request.play(&CancellationToken::new());
+        self.output.show(&run);
+        run.exit_code()
+    }
+
     /// Simulates a workload with each seed, one on each CPU at a time. Of several runs, keeps
     /// those that are worse than all before: the first that is unknown, and the first with a
     /// violation.
-    fn simulate(&self, file: &Path, workload: &Workload) -> ExitCode {
-        let first = self.seed.or(workload.seed).unwrap_or_else(fresh_seed);
+    fn simulate(&self, file: &Path, part: &Part, first: u64) -> ExitCode {
+        let workload = &part.workload;
         if self.repeat == 1 {
             self.output.announce(&format!("{} with seed {first}, simulated", workload.name));
         }
-        let mut summary =
-            Summary { workload: &workload.name, first_seed: first, ..Summary::default() };
+        let mut summary = Summary::new(part, first);
+        // A single run has the exit code of its verdict. Its gate or campaign applies `known`.
+        if let Some(guarantee) = workload.chosen_guarantees().next().filter(|_| self.repeat > 1) {
+            summary.accepted = Known::of_lines(&guarantee.known);
+        }
         let began = Instant::now();
         let seeds = (0..self.repeat).map(|offset| first.wrapping_add(offset));
         let simulate = |seed| {
-            let options = self.options(file, seed);
+            let options = self.options(file, &part.settings, seed);
             let began = Instant::now();
             let run = faultline_run::simulate(workload, seed, &options);
             (run, Attempt { seed, options, took: began.elapsed() })
         };
         // A simulation starts no processes, so a signal may end it at once.
-        let runner = Runner::new(None, CancellationToken::new());
+        let runner = Runner::new(self.jobs.map(usize::from), CancellationToken::new());
         let ended = runner.run_in_order(seeds, simulate, |(run, attempt)| {
             let kept = run.and_then(|run| self.keep(file, workload, &attempt, run, &mut summary));
             kept.inspect_err(|_| {
@@ -165,20 +212,21 @@ impl SimulateArguments {
         Ok(())
     }
 
-    fn options(&self, file: &Path, seed: u64) -> Options {
+    fn options(&self, file: &Path, settings: &[Setting], seed: u64) -> Options {
         Options {
             out: self.out.clone(),
             programs: Programs::none(),
             plant: self.plant.map(|bug| bug.to_string()),
             mutant: None,
             directory: PathBuf::new(),
-            command: self.command(file, seed),
+            command: self.command(file, settings, seed),
             commit: super::COMMIT,
             hold: false,
             publish: Default::default(),
             ready: None,
             fail_fast: false,
             ends_after_violation: false,
+            is_in_gate: self.trial && self.only.is_some(),
             watches: true,
             limits: self.limits.limits(),
             compresses: false,
@@ -192,10 +240,10 @@ impl SimulateArguments {
     }
 
     /// Returns the command that repeats the run of one seed.
-    fn command(&self, file: &Path, seed: u64) -> String {
+    fn command(&self, file: &Path, settings: &[Setting], seed: u64) -> String {
         let mut command = format!("faultline simulate {} --seed {seed}", quoted(file));
-        command += &workload_flags(&self.settings(), self.plant);
-        command + &out_flag(&self.out)
+        command += &workload_flags(settings, self.plant);
+        if self.trial { command } else { command + &out_flag(&self.out) }
     }
 }
 
@@ -203,9 +251,14 @@ impl SimulateArguments {
 #[derive(Default)]
 struct Summary<'a> {
     workload: &'a str,
+    guarantee: Option<&'a str>,
+    /// The failures that the gate accepts in that guarantee.
+    accepted: Known,
     first_seed: u64,
     runs: u64,
     invalid: u64,
+    /// The runs with only accepted violations.
+    known: u64,
     unknown: u64,
     /// How many runs violated each check, and the first seed.
     violated: BTreeMap<String, (u64, u64)>,
@@ -218,7 +271,12 @@ struct Summary<'a> {
     kept: Option<RunDirectory>,
 }
 
-impl Summary<'_> {
+impl<'a> Summary<'a> {
+    fn new(part: &'a Part, first_seed: u64) -> Self {
+        let workload = &part.workload.name;
+        Self { workload, guarantee: part.guarantee(), first_seed, ..Self::default() }
+    }
+
     fn code(&self) -> ExitCode {
         match (self.invalid, self.unknown) {
             (0, 0) => ExitCode::Valid,
@@ -232,27 +290,35 @@ impl Summary<'_> {
         let run_verdict = &simulated.finished.run_verdict;
         let before = self.code();
         self.runs += 1;
-        self.invalid += u64::from(run_verdict.verdict == Verdict::Invalid);
-        self.unknown += u64::from(run_verdict.verdict == Verdict::Unknown);
+        self.virtual_time += simulated.virtual_time;
+        self.recording += simulated.recording;
+        match self.accepted.accept(run_verdict) {
+            Some(Acceptance::New(_)) => self.invalid += 1,
+            Some(Acceptance::Doubtful(_)) => self.unknown += 1,
+            Some(Acceptance::Accepted) => self.known += 1,
+            None => self.unknown += u64::from(run_verdict.verdict == Verdict::Unknown),
+        }
         for check in run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             let (count, _first_seed) = self.violated.entry(check.name.clone()).or_insert((0, seed));
             *count += 1;
         }
-        self.virtual_time += simulated.virtual_time;
-        self.recording += simulated.recording;
         self.code() != before
     }
 
     fn text(&self) -> String {
-        let Self { runs, invalid, unknown, .. } = self;
-        let name = self.workload;
+        let Self { runs, invalid, known, unknown, .. } = self;
+        let mut name = self.workload.to_string();
+        name.extend(self.guarantee.map(|guarantee| format!(" ({guarantee})")));
         let last = self.first_seed.wrapping_add(runs - 1);
-        let valid = runs - invalid - unknown;
+        let valid = runs - invalid - known - unknown;
         let mut text = format!(
             "{name}, seeds {} to {last}: {valid} passed, {invalid} with a violation, {unknown} \
              unknown",
             self.first_seed
         );
+        if *known > 0 {
+            text += &format!(", {known} with a known violation");
+        }
         for (check, (count, seed)) in &self.violated {
             text += &format!("\n  {check}: violated in {count} runs, first with seed {seed}");
         }
@@ -271,9 +337,11 @@ impl Summary<'_> {
     fn json(&self) -> Value {
         json!({
             "workload": self.workload,
+            "guarantee": self.guarantee,
             "first_seed": self.first_seed,
             "runs": self.runs,
             "invalid": self.invalid,
+            "known": self.known,
             "undecided": self.unknown,
             "violated": self.violated,
             "simulated_seconds": self.virtual_time.as_secs_f64(),

@@ -9,6 +9,7 @@ use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
 use faultline_results::stored::read_verdict;
+use faultline_search::campaign::{Acceptance, Known};
 use faultline_spec::objects;
 use faultline_spec::plan::Schedule;
 use faultline_spec::workload::Workload;
@@ -47,8 +48,9 @@ pub(super) struct StoredRun {
 }
 
 impl StoredRun {
-    /// Reads a run directory.
+    /// Reads a run directory, or in a gate that of its first failing guarantee.
     pub(super) fn read(run: &Path, trust: Trust, limits: &LimitArguments) -> Result<Self, String> {
+        let run = &super::gate::run_within(run)?;
         let dir =
             std::fs::canonicalize(run).map_err(|error| format!("{}: {error}", run.display()))?;
         let wrong = |name: &str, error: &dyn std::fmt::Display| {
@@ -74,6 +76,15 @@ impl StoredRun {
         let plant = plant.filter(|_| workload.system.is_reference());
         let run_verdict = run_verdict(&dir, limits)?;
         Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, run_verdict })
+    }
+
+    /// Returns the first violation that its gate does not accept, if that accepts any.
+    pub(super) fn new_violation(&self) -> Option<String> {
+        let guarantee = self.workload.chosen_guarantees().find(|it| !it.known.is_empty())?;
+        match Known::of_lines(&guarantee.known).accept(&self.run_verdict)? {
+            Acceptance::New(fingerprint) => Some(fingerprint),
+            Acceptance::Doubtful(_) | Acceptance::Accepted => None,
+        }
     }
 
     /// Returns the system file of the run, if it had one: where it was, or a copy in a new

@@ -19,7 +19,8 @@ const OF_THE_HARNESS: &str = "\
     --trust --until-failure --violation";
 
 /// Flags of one command that apply to every system that it takes.
-const OF_ONE_COMMAND: [(&str, &str); 2] = [
+const OF_ONE_COMMAND: [(&str, &str); 3] = [
+    ("simulate", "--jobs"),
     ("shrink", "--jobs"),
     (
         "maelstrom",

@@ -36,17 +36,16 @@ expect: {{ progress: 20s, recovers_within: 20s }}"
 
 #[test]
 fn disk_fault_waits_until_its_targets_write() {
-    let Some(place) = gate("leader: none", &format!("{RESTART}, survives-slow-disk")) else {
-        return;
-    };
-    check(&place, &RUN, 0, &[]);
+    let Some(place) = gate("leader: none", "survives-slow-disk") else { return };
+    let restart = "--set=faults=[{ after: recovery, for: 1s, kill: n2 }]";
+    check(&place, &[&RUN[..], &[restart]].concat(), 0, &[]);
 }
 
 #[test]
 fn gate_reports_how_long_a_node_took_to_rejoin_and_fails_if_it_does_not() {
     let Some(place) = gate(REJOINED, RESTART) else { return };
     check(&place, &RUN, 0, &["all nodes back after"]);
-    let lines = place.history();
+    let lines = place.read("runs/latest/guarantees/restart/history.jsonl");
     let line = lines.lines().rfind(|line| line.contains(r#""f":"rejoined""#)).unwrap();
     let line: serde_json::Value = serde_json::from_str(line).unwrap();
     assert!(line["value"]["waited_ns"].as_u64() > Some(2_000_000_000), "{line}");

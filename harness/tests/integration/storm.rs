@@ -20,7 +20,8 @@ expect: {{ progress: 40s, recovers_within: 60s }}"
 
 /// Returns when the faults of a kind began, in seconds.
 fn times(place: &Place, kind: &str) -> Vec<f64> {
-    let verdict = place.json("verdict.json");
+    let run = place.json("verdict.json")["guarantees"][0]["run"].take();
+    let verdict = place.json(&format!("{}/verdict.json", run.as_str().unwrap()));
     let faults = verdict["faults"].as_array().unwrap().iter().filter(|it| it["kind"] == kind);
     faults.filter_map(|fault| Some(fault["began"].as_f64()? / 1e9)).collect()
 }

@@ -41,7 +41,7 @@ pub struct RunPlan {
     /// The evidence that the run needs to pass.
     #[serde(default)]
     pub expect: Expectations,
-    /// The guarantees of a gate, in the order in which they are tested.
+    /// The guarantees of the gate. A run plays one of them, and the others have no rules.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guarantees: Vec<GuaranteePlan>,
     /// The options of the checks of histories.
@@ -53,6 +53,11 @@ pub struct RunPlan {
 }
 
 impl RunPlan {
+    /// Lists the guarantees that are not left out.
+    pub fn chosen_guarantees(&self) -> impl Iterator<Item = &GuaranteePlan> {
+        self.guarantees.iter().filter(|guarantee| !guarantee.is_left_out())
+    }
+
     /// Takes the demands from the history of the run, unless `run.json` has any.
     pub fn complete_from(&mut self, history: &History) {
         if self.demands == Demands::default() {

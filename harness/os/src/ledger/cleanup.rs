@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_lossy};
 use faultline_base::lock::Lock;
+use faultline_base::run_directory::TRIALS;
 
 use super::identity::{ProcessIdentity, RunMark, place};
 use super::{FILE, Header, Line, Repair, Undo, append};
@@ -94,18 +95,30 @@ pub fn cleanup(runs: &Path) -> anyhow::Result<CleanupReport> {
         runs.display()
     );
     let mut report = CleanupReport::default();
-    let entries =
-        std::fs::read_dir(runs).with_context(|| format!("cannot read {}", runs.display()))?;
-    for entry in entries.flatten() {
-        // `latest` is a link to one of the others.
-        if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            continue;
-        }
-        if let Err(error) = report.clean_up(&entry.path()) {
-            report.failed.push(format!("{error:#}"));
+    for run in directories(runs).with_context(|| format!("cannot read {}", runs.display()))? {
+        for run in runs_of_gate(&run).into_iter().chain([run]) {
+            if let Err(error) = report.clean_up(&run) {
+                report.failed.push(format!("{error:#}"));
+            }
         }
     }
     Ok(report)
+}
+
+/// Lists the directories in a directory. `latest` is only a link to one of them.
+fn directories(parent: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = std::fs::read_dir(parent)?.flatten();
+    let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+    Ok(directories.map(|entry| entry.path()).collect())
+}
+
+/// Lists the runs of a gate. Any other directory has none.
+fn runs_of_gate(gate: &Path) -> Vec<PathBuf> {
+    if !RUN_FILES.iter().all(|file| gate.join(file).exists()) {
+        return Vec::new();
+    }
+    let trials = directories(&gate.join(TRIALS)).unwrap_or_default();
+    trials.iter().flat_map(|trial| directories(trial).unwrap_or_default()).collect()
 }
 
 impl CleanupReport {

@@ -43,7 +43,8 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
         let row = |group: &Group| {
             let also = group.also.iter().map(|also| format!("       also: {}\n", line(also)));
             let steps = group.explanation().iter().map(|step| format!("       - {}\n", line(step)));
-            let details = String::from_iter(also.chain(steps));
+            let place = group.place().map(|place| format!("       {}\n", line(&place)));
+            let details = String::from_iter(place.into_iter().chain(also).chain(steps));
             format!(" {:<5} {}\n{details}", group.runs, line(&group.cause))
         };
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
@@ -111,7 +112,8 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
     for Section { title, groups, .. } in sections(compared) {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
-            let cause = markdown(&group.cause);
+            let mut cause = markdown(&group.cause);
+            cause.extend(group.place().map(|place| format!(" ({})", markdown(&place))));
             let command = markdown_code(&group.command);
             let _ = writeln!(text, "| {cause} | {} | {command} |", group.runs);
             let steps = group.explanation().iter();

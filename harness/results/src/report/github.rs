@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use checker::history_checks::bounded_staleness;
 use checker::mutation;
-use checker::run_checks::{availability, faults_effective, operations, progress, recovery};
+use checker::run_checks::{
+    availability, faults_effective, guarantees, operations, progress, recovery,
+};
 use checker::verdict::ExitCode;
 use faultline_base::console::write_workflow_command;
 use faultline_base::output_file::LineFile;
@@ -99,9 +101,11 @@ fn line_of(run: &RunRecord) -> usize {
         Outcome::Checked { run_verdict, .. } => {
             decisive(run_verdict).map(|check| check.name.as_str())
         }
+        Outcome::Gate(_) => Some(guarantees::NAME),
         Outcome::Failed(_) => None,
     };
     let keys: &[&str] = match check {
+        Some(guarantees::NAME) => &["guarantees"],
         Some(recovery::NAME) => &["expect", "recovers_within"],
         Some(availability::NAME) => &["expect", "gap_max"],
         Some(bounded_staleness::NAME) => &["expect", "staleness"],

@@ -1,5 +1,5 @@
 //! JUnit for CI, one report for all runs of a command. A violation is a failure, an unknown check
-//! is an error, and only the checks that a workload leaves out are skipped.
+//! is an error, and only the checks and guarantees that are left out are skipped.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,7 +13,8 @@ use faultline_base::sanitize;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite};
 
 use super::run_record::{Outcome, RunRecord};
-use super::{NO_FAULTS, cause, decisive, had_no_faults, not_started, skipped};
+use super::{NO_FAULTS, cause, decisive, gate, had_no_faults, not_started, skipped};
+use crate::gate::{Gate, Row, Standing};
 
 /// A run or bare history as a suite of tests.
 struct Suite<'a> {
@@ -40,6 +41,10 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
         };
         let outcome = match &run.outcome {
             Outcome::Checked { run_verdict, .. } => Ok(run_verdict),
+            Outcome::Gate(gate) => {
+                report.add_test_suite(suite_of_gate(&name, run, gate));
+                continue;
+            }
             Outcome::Failed(reason) => Err(reason.as_str()),
         };
         let command = run.command.clone();
@@ -56,6 +61,65 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
     }
     report.set_time(runs.iter().map(|run| run.took).sum());
     text(&report)
+}
+
+/// Returns one suite with a test for each guarantee. The checks are in the report of each run.
+fn suite_of_gate(name: &str, run: &RunRecord, gate: &Gate) -> TestSuite {
+    let name = sanitize::line(&name);
+    let mut suite = TestSuite::new(name.as_str());
+    suite.timestamp = run.started.parse().ok();
+    suite.set_time(run.took);
+    suite.add_property(("seed", run.seed.to_string().as_str()));
+    suite.add_property(("command", sanitize::line(&run.command).as_str()));
+    suite.add_property(("verdict", gate::cause(gate.exit_code())));
+
+    let mut cases = Vec::from_iter(gate.rows.iter().map(|row| case_of_row(row, run)));
+    for guarantee in &gate.left_out {
+        let mut status = TestCaseStatus::skipped();
+        status.set_description("left out by --only or --shard");
+        cases.push(TestCase::new(sanitize::line(&guarantee.name), status));
+    }
+    for mut case in cases {
+        case.set_classname(format!("{name}.guarantees"));
+        suite.add_test_case(case);
+    }
+    if let Some(error) = &gate.error {
+        let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+        status.set_message(sanitize::line(error));
+        let mut case = TestCase::new(run_complete::NAME, status);
+        case.set_classname(name);
+        suite.add_test_case(case);
+    }
+    suite
+}
+
+fn case_of_row(row: &Row, gate: &RunRecord) -> TestCase {
+    let detail = sanitize::line(&row.detail);
+    let mut status = match row.standing {
+        Standing::Pass | Standing::Known => TestCaseStatus::success(),
+        Standing::Fail => TestCaseStatus::non_success(NonSuccessKind::Failure),
+        Standing::NotPlayed | Standing::Unknown | Standing::Error => {
+            TestCaseStatus::non_success(NonSuccessKind::Error)
+        }
+    };
+    let checks = row.verdict.iter().flat_map(|verdict| &verdict.checks);
+    let mut lines = Vec::from_iter(checks.flat_map(proofs).map(|line| sanitize::line(line)));
+    lines.push(format!("again with: {}", sanitize::line(&gate.command)));
+    status.set_message(detail.as_str()).set_description(lines.join("\n"));
+    let earlier = row.earlier.iter();
+    status.add_reruns(earlier.map(|it| rerun(&it.reason, Duration::from_millis(it.took_ms))));
+
+    let mut case = TestCase::new(sanitize::line(&row.guarantee.name), status);
+    case.set_time(row.took.unwrap_or_default());
+    if row.standing == Standing::Known {
+        case.set_system_out(format!("known failure: {detail}"));
+    }
+    case
+}
+
+/// Lists the summary and the steps of each violation.
+fn proofs(check: &CheckReport) -> impl Iterator<Item = &String> {
+    check.violations.iter().flat_map(|it| std::iter::once(&it.summary).chain(&it.explanation))
 }
 
 /// Returns JUnit for the verdict of a history file.
@@ -169,10 +233,7 @@ impl Suite<'_> {
         let first = check.violations.first();
         let message = first.map_or(&check.detail, |violation| &violation.summary);
         status.set_message(message.as_str());
-        let steps = check.violations.iter().flat_map(|violation| {
-            std::iter::once(&violation.summary).chain(&violation.explanation)
-        });
-        let mut lines: Vec<_> = steps.map(String::as_str).collect();
+        let mut lines: Vec<_> = proofs(check).map(String::as_str).collect();
         if lines.is_empty() {
             lines.push(&check.detail);
         }

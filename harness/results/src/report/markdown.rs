@@ -13,7 +13,7 @@ use super::explanation::{Part, parts};
 use super::run_record::{Outcome, RunRecord};
 use super::short::totals;
 use super::{
-    NO_FAULTS, cause, had_no_faults, not_started, reason, remarks, scope, skipped, span, word,
+    NO_FAULTS, cause, gate, had_no_faults, not_started, reason, remarks, scope, skipped, span, word,
 };
 use crate::story::{IncidentRow, Story};
 
@@ -74,6 +74,7 @@ fn table(runs: &[RunRecord], left: u64) -> String {
 fn describe(run: &RunRecord, form: fn(&RunInfo, &Judgement) -> String) -> String {
     match &run.outcome {
         Outcome::Checked { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
+        Outcome::Gate(gate) => format!("\n{}", gate::summary(gate)),
         Outcome::Failed(reason) => {
             let workload = markdown(&run.workload);
             let reason = markdown(reason);
@@ -114,7 +115,14 @@ fn guarantees(run_verdict: &Judgement) -> String {
 fn short(info: &RunInfo, run_verdict: &Judgement) -> String {
     let story = Story::of(run_verdict, &info.plan.nodes);
     let mut text = heading(info, run_verdict) + &totals(run_verdict) + "\n";
-    text += &(shortened(incidents(&story), INCIDENTS_BYTES_MAX) + &entries(&story));
+    text += &shortened(incidents(&story), INCIDENTS_BYTES_MAX);
+    text + &first_proof(run_verdict, &info.plan.nodes)
+}
+
+/// Lists the kinds of violation of a run, and proves the first.
+pub(super) fn first_proof(run_verdict: &Judgement, nodes: &[String]) -> String {
+    let story = Story::of(run_verdict, nodes);
+    let mut text = entries(&story);
     text.extend(story.entries.first().map(|first| proof(first.proof, first.class)));
     text
 }

@@ -4,6 +4,7 @@
 mod campaign;
 mod difference;
 mod explanation;
+mod gate;
 mod github;
 mod html;
 mod invocation;
@@ -35,6 +36,7 @@ use faultline_base::{output_file, sanitize};
 
 use self::remarks::remarks;
 use self::scope::scope;
+use crate::gate::{Gate, is_gate};
 use crate::old_runs::OldRun;
 use crate::state::State;
 use crate::stored::read_verdict;
@@ -42,6 +44,7 @@ use crate::story::Story;
 pub use crate::story::seconds;
 pub use campaign::{campaign_summary, record_line, write_campaign};
 pub use difference::difference;
+pub use gate::{gate_closing, gate_row, write_gate, write_page_of_gate};
 pub use github::GitHub;
 pub(crate) use html::served;
 pub use invocation::{Invocation, ReportFiles};
@@ -71,7 +74,11 @@ pub fn write(directory: &Path, info: &RunInfo, run_verdict: &Judgement) -> anyho
 /// Writes `junit.xml` into the directory of a run. [`Invocation`] writes it for all runs of a
 /// command.
 pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
-    let Outcome::Checked { directory, .. } = &run.outcome else { return Ok(()) };
+    let directory = match &run.outcome {
+        Outcome::Checked { directory, .. } => directory,
+        Outcome::Gate(gate) => &gate.directory,
+        Outcome::Failed(_) => return Ok(()),
+    };
     let path = directory.join("junit.xml");
     let text = junit::junit(std::slice::from_ref(run), 0)?;
     output_file::write_text(&path, &text)
@@ -95,6 +102,14 @@ pub fn write_junit(path: &Path, run_verdict: &Judgement, file: &Path) -> anyhow:
     } else {
         junit::of_history(path, run_verdict)?
     };
+    output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
+}
+
+/// Writes JUnit for a stored gate.
+pub fn write_junit_of_gate(gate: Gate, file: &Path) -> anyhow::Result<()> {
+    let path = gate.directory.join("workload.yaml");
+    let took = gate.rows.iter().filter_map(|row| row.took).sum();
+    let text = junit::junit(&[RunRecord::of_gate(gate, &path, took)], 0)?;
     output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
 }
 
@@ -139,6 +154,9 @@ pub fn write_page(
 
 /// Builds the page of a run, which may still go on.
 pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
+    if is_gate(&run.path) {
+        return page_of_gate(run);
+    }
     match read_verdict(&run.path)? {
         Some(run_verdict) => {
             let info = sanitize::texts(&run.info);
@@ -147,6 +165,13 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
         }
         None => html::unfinished_page(run, limits),
     }
+}
+
+fn page_of_gate(run: &OldRun) -> anyhow::Result<String> {
+    if run.state == State::Running {
+        return Ok(served::running_gate(run));
+    }
+    Ok(html::gate(&Gate::read(&run.path)?, ""))
 }
 
 /// Returns the word for a verdict. Unknown is no kind of pass.

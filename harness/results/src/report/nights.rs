@@ -80,7 +80,7 @@ pub(super) fn count(failure: &Failure) -> String {
     let Failure { runs, all_runs, passes, .. } = *failure;
     let earlier = counted(all_runs, "earlier run");
     let passed = counted(passes, "run");
-    let count = match failure.status {
+    let mut count = match failure.status {
         Status::Gone => format!("in {earlier}; {passed} of its workloads passed on later builds"),
         Status::NotSeen if passes == 0 => {
             format!("in {earlier}; no later build has passed a run of the same workloads")
@@ -93,9 +93,12 @@ pub(super) fn count(failure: &Failure) -> String {
         _ if runs == all_runs => format!("in {}", counted(runs, "run")),
         _ => format!("in {}, and {} earlier", counted(runs, "run"), all_runs - runs),
     };
+    if !failure.guarantees.is_empty() {
+        count += &format!("; now in {}", failure.guarantees.join(", "));
+    }
     match (failure.accepted, runs) {
         (true, 0) => count + "; --allow-known still accepts it",
-        (true, _) => count + "; --allow-known accepts it",
+        (true, _) => count + "; it is accepted as known",
         (false, 0) => count,
         (false, _) => count + "; it fails this result",
     }

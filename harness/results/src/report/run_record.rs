@@ -1,6 +1,6 @@
 //! One run of a command, as the reports about all of them see it.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::analysis::Judgement;
@@ -15,7 +15,10 @@ use faultline_search::shrink::Reproduction;
 use serde_json::{Value, json};
 
 use super::terminal::painted_rows;
-use super::{NO_FAULTS, cause, code_word, had_no_faults, next_step, qualified_pass, reason, word};
+use super::{
+    NO_FAULTS, cause, code_word, gate, had_no_faults, next_step, qualified_pass, reason, word,
+};
+use crate::gate::{Gate, Standing};
 
 /// One run of a command.
 #[derive(Debug)]
@@ -51,11 +54,29 @@ pub enum Outcome {
         info: Box<RunInfo>,
         run_verdict: Judgement,
     },
+    /// In a result for each guarantee.
+    Gate(Box<Gate>),
     /// The run itself failed, for this reason.
     Failed(String),
 }
 
 impl RunRecord {
+    /// Returns the record of a gate that was read from this file.
+    pub fn of_gate(gate: Gate, file: &Path, took: Duration) -> Self {
+        Self {
+            workload: gate.info.workload.clone(),
+            file: file.into(),
+            seed: gate.info.seed,
+            command: gate.info.command.clone(),
+            started: gate.info.started.clone(),
+            took,
+            outcome: Outcome::Gate(gate.into()),
+            earlier: Vec::new(),
+            reproduction: None,
+            shortage: None,
+        }
+    }
+
     /// Notes whether the run has found one of these fingerprints, if there are any.
     pub fn reproducing(self, wanted: &[String]) -> Self {
         let verdict = if wanted.is_empty() { None } else { self.run_verdict() };
@@ -70,6 +91,11 @@ impl RunRecord {
     pub fn warnings(&self) -> &[Warning] {
         let Outcome::Checked { run_verdict, .. } = &self.outcome else { return &[] };
         &run_verdict.warnings
+    }
+
+    /// Whether further runs would fail as well, for lack of a resource or of the build to test.
+    pub fn ends_command(&self) -> bool {
+        self.shortage.is_some() || matches!(&self.outcome, Outcome::Gate(it) if it.error.is_some())
     }
 
     /// Whether another attempt may take its place.
@@ -91,7 +117,11 @@ impl RunRecord {
     }
 
     pub fn exit_code(&self) -> ExitCode {
-        self.run_verdict().map_or(ExitCode::RunFailed, |it| it.verdict.into())
+        match &self.outcome {
+            Outcome::Checked { run_verdict, .. } => run_verdict.verdict.into(),
+            Outcome::Gate(gate) => gate.exit_code(),
+            Outcome::Failed(_) => ExitCode::RunFailed,
+        }
     }
 
     pub(super) fn word(&self) -> &'static str {
@@ -105,12 +135,17 @@ impl RunRecord {
         }
         match &self.outcome {
             Outcome::Checked { run_verdict, .. } => reason(run_verdict),
+            Outcome::Gate(gate) => gate::reason(gate),
             Outcome::Failed(reason) => reason.clone(),
         }
     }
 
-    /// Returns the names of the violated checks.
+    /// Returns the names of the violated checks, or of the failing guarantees of a gate.
     pub(super) fn violated(&self) -> Vec<&str> {
+        if let Outcome::Gate(gate) = &self.outcome {
+            let failing = gate.rows.iter().filter(|row| row.standing == Standing::Fail);
+            return failing.map(|row| row.guarantee.name.as_str()).collect();
+        }
         let Outcome::Checked { run_verdict, .. } = &self.outcome else { return Vec::new() };
         let violated = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         violated.map(|check| check.name.as_str()).collect()
@@ -125,6 +160,10 @@ impl RunRecord {
         }
         match &self.outcome {
             Outcome::Checked { run_verdict, .. } => result_line(run_verdict, &run, screen),
+            Outcome::Gate(_) => {
+                let line = format!("{}  {run}: {}", self.word(), self.reason());
+                painted_rows(&sanitize::line(&line), screen)
+            }
             Outcome::Failed(reason) => painted_rows(&format!("ERROR  {run}: {reason}"), screen),
         }
     }
@@ -150,6 +189,7 @@ impl RunRecord {
                     record["next"] = step.into();
                 }
             }
+            Outcome::Gate(gate) => add_gate(&mut record, gate),
             Outcome::Failed(reason) => record["error"] = reason.clone().into(),
         }
         if let Some(reproduction) = &self.reproduction {
@@ -163,6 +203,23 @@ impl RunRecord {
             record["earlier"] = self.earlier.iter().map(Self::json).collect();
         }
         record
+    }
+}
+
+/// Adds the fields that a run with the same exit code has.
+fn add_gate(record: &mut Value, gate: &Gate) {
+    let code = gate.exit_code();
+    record["directory"] = gate.directory.to_string_lossy().into();
+    record["cause"] = gate::cause(code).into();
+    record["judgement"] = json!(gate.verdict());
+    if code == ExitCode::Undecided {
+        record["reason"] = gate::reason(gate).into();
+        let steps = gate.verdicts().find_map(|(_, verdict)| next_step(verdict));
+        record["next"] = steps.unwrap_or_else(|| "run the gate again".into()).into();
+    }
+    if code == ExitCode::RunFailed {
+        let failed = gate.rows.iter().find(|row| row.standing == Standing::Error);
+        record["error"] = gate.error.as_ref().or_else(|| Some(&failed?.detail)).cloned().into();
     }
 }
 

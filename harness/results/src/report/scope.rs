@@ -2,6 +2,7 @@
 
 use checker::analysis::{Class, Judgement};
 use checker::run_checks::{availability, progress};
+use checker::timeline::plan::GuaranteePlan;
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
 use faultline_base::run_directory::RunInfo;
@@ -19,8 +20,18 @@ const COMMON_FAULTS: [(&str, &[&str]); 6] = [
 /// Returns the lines `tested` and `open` of a pass, each with its label.
 pub(super) fn scope(info: Option<&RunInfo>, verdict: &Judgement) -> Vec<(&'static str, String)> {
     let Some(info) = info.filter(|_| verdict.verdict == Verdict::Valid) else { return Vec::new() };
-    let mut lines = vec![("tested", tested(info, verdict))];
-    let open = open(info, verdict);
+    let left_out = Vec::from_iter(info.plan.guarantees.iter().filter(|it| it.is_left_out()));
+    of_runs(info, &left_out, &[verdict])
+}
+
+/// The same for the runs of a gate together.
+pub(super) fn of_runs(
+    info: &RunInfo,
+    left_out: &[&GuaranteePlan],
+    verdicts: &[&Judgement],
+) -> Vec<(&'static str, String)> {
+    let mut lines = Vec::from_iter(verdicts.first().map(|first| ("tested", tested(info, first))));
+    let open = open(info, left_out, verdicts);
     if !open.is_empty() {
         lines.push(("open", open.join("; ")));
     }
@@ -44,29 +55,30 @@ fn tested(info: &RunInfo, verdict: &Judgement) -> String {
     format!("{system}, {nodes}; {}: {consistency}", plan.model)
 }
 
-fn open(info: &RunInfo, verdict: &Judgement) -> Vec<String> {
+fn open(info: &RunInfo, left_out: &[&GuaranteePlan], verdicts: &[&Judgement]) -> Vec<String> {
     let mut open = Vec::new();
-    let left_out = info.plan.guarantees.iter().filter(|guarantee| guarantee.is_left_out());
-    let left_out = Vec::from_iter(left_out.map(|guarantee| guarantee.name.as_str()));
     if !left_out.is_empty() {
-        open.push(format!("--only left out {}", left_out.join(", ")));
+        let names = Vec::from_iter(left_out.iter().map(|guarantee| guarantee.name.as_str()));
+        open.push(format!("left out {}", names.join(", ")));
     }
 
     let mut untested = Vec::new();
     for (name, kinds) in COMMON_FAULTS {
-        if !verdict.faults.iter().any(|it| it.effective && kinds.contains(&it.kind.as_str())) {
+        let mut faults = verdicts.iter().flat_map(|verdict| &verdict.faults);
+        if !faults.any(|it| it.effective && kinds.contains(&it.kind.as_str())) {
             untested.push(name);
         }
     }
-    if info.plan.guarantees.iter().any(|guarantee| guarantee.lacks_snapshots) {
+    if info.plan.guarantees.iter().any(|it| it.lacks_snapshots && !left_out.contains(&it)) {
         untested.push("forced snapshot (docs/gate.md#the-storm)");
     }
     if !untested.is_empty() {
         open.push(format!("no {}", untested.join(", no ")));
     }
     // The details of `availability` say why. The steps of a gate wait for progress themselves.
-    let lacks_progress = verdict.check(progress::NAME).is_none() && info.plan.guarantees.is_empty();
-    if verdict.check(availability::NAME).is_some() && lacks_progress {
+    let has_check = |name| verdicts.iter().any(|verdict| verdict.check(name).is_some());
+    let lacks_progress = !has_check(progress::NAME) && info.plan.guarantees.is_empty();
+    if has_check(availability::NAME) && lacks_progress {
         open.push(format!("{} was not checked", progress::NAME));
     }
     open
@@ -93,8 +105,8 @@ mod tests {
     fn pass_says_that_progress_was_not_checked() {
         let mut pass = run_verdict(Verdict::Valid);
         pass.checks[0].name = availability::NAME.into();
-        assert_eq!(open(&info(), &pass).last().unwrap(), "progress was not checked");
+        assert_eq!(open(&info(), &[], &[&pass]).last().unwrap(), "progress was not checked");
         pass.checks[1].name = progress::NAME.into();
-        assert!(!open(&info(), &pass).concat().contains("progress"));
+        assert!(!open(&info(), &[], &[&pass]).concat().contains("progress"));
     }
 }

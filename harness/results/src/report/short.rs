@@ -91,7 +91,7 @@ fn height(text: &str, screen: &Screen) -> usize {
 }
 
 /// Breaks a line between words, and indents the continuations. It ends with `…` after `lines_max`.
-fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> String {
+pub(super) fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> String {
     let width = usize::from(screen.width);
     let words = line.trim_start();
     let indent = " ".repeat(indent);

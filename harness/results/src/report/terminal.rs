@@ -95,8 +95,14 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
 }
 
 /// The words for results, each with its ANSI code: bold green, red or yellow.
-const WORDS: [(&str, &str); 5] =
-    [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("FLAKY", "1;33"), ("ERROR", "1;31")];
+const WORDS: [(&str, &str); 6] = [
+    ("PASS", "1;32"),
+    ("KNOWN", "1;33"),
+    ("FAIL", "1;31"),
+    ("UNKNOWN", "1;33"),
+    ("FLAKY", "1;33"),
+    ("ERROR", "1;31"),
+];
 
 fn faults(run_verdict: &Judgement, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);

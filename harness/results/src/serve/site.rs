@@ -80,7 +80,11 @@ impl Site {
     pub(super) fn in_run(&self, path: &str) -> Result<Response, Failure> {
         let parts = Vec::from_iter(path.split('/'));
         let run = self.run(parts[0])?;
-        part_of_run(&run, &parts[1..], self.navigation())
+        let [_, RUNS, entry, name, rest @ ..] = &parts[..] else {
+            return part_of_run(&run, &parts[1..], self.navigation());
+        };
+        let of_gate = OldArchive::of_gate(&run).run(entry, name).ok_or(Failure::Absent)?;
+        part_of_run(&of_gate, rest, self.navigation().within_gate(&run.name()))
     }
 
     /// Shows a page or a file of a campaign or search. `path` begins with its name.

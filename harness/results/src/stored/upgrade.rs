@@ -4,6 +4,7 @@ use std::path::Path;
 
 use checker::History;
 use checker::analysis::Judgement;
+use checker::run_checks::guarantees;
 use checker::run_checks::incidents::incidents;
 use checker::timeline::demands::Demands;
 use checker::timeline::host;
@@ -27,6 +28,18 @@ pub(super) fn upgrade(stored: Value, run: &Path) -> serde_json::Result<Judgement
         verdict.incidents = incidents(&history, &Demands::of(&history));
     }
     Ok(verdict)
+}
+
+/// Up to 8588e382, one run played all guarantees of a gate. Checking it again gives one verdict, so
+/// it keeps the rows that it has stored for that verdict.
+pub fn keep_rows(verdict: &mut Judgement, run: &Path) {
+    if verdict.guarantees.is_empty()
+        && verdict.check(guarantees::NAME).is_some()
+        && let Ok(Some(stored)) = super::read_verdict(run)
+        && stored.verdict == verdict.verdict
+    {
+        verdict.guarantees = stored.guarantees;
+    }
 }
 
 /// The first releases blamed a slow host for all checks.

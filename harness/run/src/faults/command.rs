@@ -85,6 +85,9 @@ pub(crate) struct RecoveryWait {
     pub(crate) limit: Duration,
     /// Whether every node must pass its probe, and no earlier rule may have stalled.
     pub(crate) is_strict: bool,
+    /// Whether a cluster that has missed the limit gets as long again. The gate may accept that
+    /// failure, which must not keep the next rules from finding another.
+    pub(crate) has_second_chance: bool,
     pub(crate) full: Option<FullRecovery>,
     /// Is cancelled at a violation after which no further rule is to begin.
     pub(crate) has_violation: CancellationToken,

@@ -159,7 +159,7 @@ impl OccurrenceTask {
         wait: &RecoveryWait,
     ) -> Option<Duration> {
         let began = Instant::now();
-        if !occurrence.after_start && !self.has_recovered(wait, self.recovery(wait)).await {
+        if !occurrence.after_start && !self.may_go_on(wait).await {
             return None;
         }
         if wait.full.is_some() && !occurrence.after_start {
@@ -169,6 +169,11 @@ impl OccurrenceTask {
         look_at_list(&self.events.system, &self.events.membership).await;
         // After a change of members that was given up, nobody knows which faults leave a majority.
         (!self.events.membership.has_given_up()).then(|| began.elapsed())
+    }
+
+    async fn may_go_on(&self, wait: &RecoveryWait) -> bool {
+        self.has_recovered(wait, self.recovery(wait)).await
+            || wait.has_second_chance && self.has_recovered(wait, self.recovery(wait)).await
     }
 
     /// After the last turn of a gate, no further rule would notice a node that does not return.

@@ -31,7 +31,9 @@ impl TestBed {
         };
         let is_strict = workload.expect.stall_limit.is_some();
         let has_violation = self.has_violation.clone();
-        RecoveryWait { limit: recovery_wait(workload), is_strict, full, has_violation }
+        let has_second_chance = workload.has_known_failure();
+        let limit = recovery_wait(workload);
+        RecoveryWait { limit, is_strict, has_second_chance, full, has_violation }
     }
 
     /// Ends the faults soon after the run has failed for certain, until the task is dropped. A full
@@ -42,7 +44,8 @@ impl TestBed {
         faults_end: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
         let is_chain = workload.faults.iter().all(|rule| rule.when.is_chained());
-        if !workload.expect.recovers_between_rules || !is_chain {
+        // A known crash must not keep the rest of the rules from finding another failure.
+        if !workload.expect.recovers_between_rules || !is_chain || workload.has_known_failure() {
             return None;
         }
 

@@ -1,5 +1,6 @@
 //! The last phase of a run: checks its directory, and stores the verdict there.
 
+use std::io::IsTerminal;
 use std::path::Path;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
@@ -51,12 +52,13 @@ pub fn check_run(
 /// How long something may take before its user is told.
 const STATUS_AFTER: Duration = Duration::from_secs(2);
 
-/// Does something, and says so if it takes long.
+/// Does something, and says so on a terminal if it takes long.
 fn with_status<T>(what: &str, work: impl FnOnce() -> T) -> T {
     let (done, ended) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            if ended.recv_timeout(STATUS_AFTER) == Err(RecvTimeoutError::Timeout) {
+            let is_slow = ended.recv_timeout(STATUS_AFTER) == Err(RecvTimeoutError::Timeout);
+            if is_slow && std::io::stderr().is_terminal() {
                 err!("faultline: {what}");
             }
         });

@@ -127,11 +127,13 @@ pub(super) fn plan(workload: &Workload, options: &Options) -> RunPlan {
 }
 
 fn guarantee_plan(workload: &Workload, guarantee: &Guarantee) -> GuaranteePlan {
+    let is_chosen = workload.chosen_guarantees().any(|it| it.name == guarantee.name);
+    let obstacle = guarantee.not_played.as_ref().or(guarantee.weakness.as_ref());
     GuaranteePlan {
         name: guarantee.name.clone(),
         promise: guarantee.promise.clone(),
         rules: workload.rules_of(guarantee).map(|rule| rule.number as u64).collect(),
-        obstacle: guarantee.not_played.clone().or_else(|| guarantee.weakness.clone()),
+        obstacle: obstacle.filter(|_| is_chosen).cloned(),
         lacks_snapshots: workload.rules_of(guarantee).any(|rule| rule.when.is_storm())
             && !forces_snapshots(workload),
     }

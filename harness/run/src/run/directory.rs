@@ -9,6 +9,7 @@ use faultline_base::sanitize;
 use faultline_os::ledger;
 use faultline_spec::workload::Workload;
 use faultline_systems::load::for_seed;
+use faultline_systems::system_file::file::SystemFile;
 
 use super::description::describe;
 use super::inputs::keep_inputs;
@@ -17,6 +18,25 @@ use super::prepared::Preparation;
 use super::shortage::Stops;
 use super::{Held, Options, Run, hold, secrets};
 use crate::cluster::OptionalDisks;
+
+/// Creates the directory of a gate, and stores its inputs there as a run does.
+pub fn create_gate(
+    workload: &Workload,
+    seed: u64,
+    options: &Options,
+) -> anyhow::Result<RunDirectory> {
+    secrets::hide(workload)?;
+    let info = describe(workload, seed, options)?;
+    std::fs::create_dir_all(&options.out).with_context(|| {
+        format!("cannot write to the output directory {}", options.out.display())
+    })?;
+    let directory = RunDirectory::for_gate(&options.out, &workload.name, seed)?;
+    keep_inputs(workload, &info, &directory)?;
+    if let Some(file) = SystemFile::of(&workload.system) {
+        file.admit_users(directory.path())?;
+    }
+    Ok(directory)
+}
 
 /// Runs a workload and records it, without checking it.
 pub(super) async fn record_run(
@@ -32,7 +52,11 @@ pub(super) async fn record_run(
     secrets::hide(workload)?;
 
     // The inputs are stored first, so that even a run that breaks off can be repeated.
-    let directory = RunDirectory::create(&options.out, &workload.name, seed)?;
+    let directory = if options.is_in_gate {
+        RunDirectory::within_gate(&options.out, &workload.name)?
+    } else {
+        RunDirectory::create(&options.out, &workload.name, seed)?
+    };
     let info = describe(workload, seed, options)?;
     keep_inputs(workload, &info, &directory)?;
     let preparation =

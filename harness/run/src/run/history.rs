@@ -18,14 +18,14 @@ use super::description::plan;
 use super::limits::slow_host_limit;
 use super::monitors::Monitors;
 use super::{Options, Run};
-use crate::watch::{Reaction, Watch};
+use crate::watch::{GuaranteeRun, Reaction, Watch};
 
 /// How much of the history of a simulation is written at once. Nobody follows it.
 const SIMULATED_BUFFER: usize = 1 << 16;
 
 /// The history of a run while it is written.
 pub(super) struct OpenHistory {
-    /// Checks the history as it grows, for `--fail-fast` or for a search.
+    /// Checks the history as it grows, for `--fail-fast`, a gate or a search.
     watch: Option<Watch>,
     /// Is cancelled at the first certain violation of a run that then begins no further rule.
     pub(super) has_violation: CancellationToken,
@@ -56,7 +56,7 @@ impl OpenHistory {
         let reaction = if run.options.fail_fast {
             Some(Reaction::Stop(stop.clone()))
         } else if run.options.ends_after_violation {
-            Some(Reaction::Signal(has_violation.clone()))
+            Some(Reaction::Signal(has_violation.clone(), guarantee_run(run)))
         } else {
             None
         };
@@ -144,6 +144,16 @@ fn schedule(workload: &Workload, seed: u64, recorder: &Recorder) -> Schedule {
         recorder.record(Line::note(Note::Swarm, value));
     }
     schedule
+}
+
+fn guarantee_run(run: &Run<'_>) -> Option<Box<GuaranteeRun>> {
+    if run.workload.guarantees.is_empty() {
+        return None;
+    }
+    let mut settings = Settings::default();
+    settings.limits = run.options.limits;
+    settings.measure_power = false;
+    Some(Box::new(GuaranteeRun { directory: run.directory.path().into(), settings }))
 }
 
 /// Starts the online checker.

@@ -57,6 +57,7 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 pub use self::check::check_run;
+pub use self::directory::create_gate;
 use self::directory::{clean_up, record_run};
 pub use self::doctor::{Checkup, Diagnosis};
 use self::history::{OpenHistory, record_omissions};

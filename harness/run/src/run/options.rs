@@ -32,6 +32,8 @@ pub struct Options {
     pub fail_fast: bool,
     /// Whether the rule in which a violation becomes certain is the last one.
     pub ends_after_violation: bool,
+    /// Whether the run is one of those in the directory of a gate.
+    pub is_in_gate: bool,
     /// Whether a run that ends with its last rule first watches the healed system.
     pub watches: bool,
     /// Whether the cluster of a failing run stays alive.

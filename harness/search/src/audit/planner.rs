@@ -26,7 +26,7 @@ enum Line {
         inputs: String,
     },
     Ended {
-        plan: RunPlan,
+        plan: Box<RunPlan>,
         outcome: Outcome,
     },
 }
@@ -46,7 +46,7 @@ impl Audit {
                     "the binaries or workloads have changed since; use another --out"
                 ),
                 Line::Ended { plan, outcome } => {
-                    outcomes.insert(plan, outcome);
+                    outcomes.insert(*plan, outcome);
                 }
             }
             Ok(())
@@ -95,7 +95,7 @@ impl Audit {
     }
 
     fn add(&mut self, plan: &RunPlan, outcome: &Outcome) -> anyhow::Result<()> {
-        let line = Line::Ended { plan: plan.clone(), outcome: outcome.clone() };
+        let line = Line::Ended { plan: Box::new(plan.clone()), outcome: outcome.clone() };
         self.log.append(&serde_json::to_string(&line)?)?;
         self.outcomes.insert(plan.clone(), outcome.clone());
         Ok(())

@@ -10,7 +10,7 @@ use super::plan::{CampaignPlan, Case};
 use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
 use super::summary::Summary;
-use crate::runner::{self, Contents, Log, Owner, Run, copy_runs};
+use crate::runner::{self, Contents, DATA, Log, Owner, Run, copy_runs};
 use crate::upgrade;
 
 /// The most run directories that are kept of the same failure.
@@ -63,6 +63,19 @@ impl Archive {
     /// Records why the last command failed. No report of the results passes until one succeeds.
     pub fn set_errors(&mut self, errors: Vec<String>) -> anyhow::Result<()> {
         self.append(&Line::Errors(errors))
+    }
+
+    /// Records a run of a gate, and keeps its directory. One that passed needs no disks.
+    pub(super) fn add_run_of_gate(&mut self, run: &Run) -> anyhow::Result<Record> {
+        let record = Record::new(run);
+        self.append(&Line::Run(Box::new(record.clone())))?;
+        if let Some(directory) = &record.run_directory
+            && record.outcome == RunOutcome::Valid
+        {
+            // They only take space, so the verdict stands if they cannot be removed.
+            let _ = std::fs::remove_dir_all(directory.join(DATA));
+        }
+        Ok(record)
     }
 
     /// Records a run. Its directory is kept if there is room, unless it passed at once.

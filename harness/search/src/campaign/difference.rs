@@ -104,8 +104,11 @@ impl Difference {
     }
 }
 
-/// What two runs must have in common to be compared: workload, seed and settings.
-type Input<'a> = (&'a Path, u64, BTreeSet<&'a str>);
+/// What two runs must have in common to be compared: workload, guarantee, seed and settings.
+type Input<'a> = (&'a Path, Option<&'a str>, u64, BTreeSet<&'a str>);
+
+/// A fingerprint with the guarantee that has it. In another guarantee, it is another failure.
+type Violation<'a> = (&'a str, Option<&'a str>);
 
 /// Returns each old run with the new one of the same input.
 fn pairs<'a>(base: &'a Results, new: &'a Results) -> Vec<(&'a Record, &'a Record)> {
@@ -131,7 +134,9 @@ fn by_input(results: &Results) -> BTreeMap<Input<'_>, Vec<&Record>> {
         let plan = &record.plan;
         let settings = plan.variant.settings.iter().map(String::as_str);
         let settings = settings.filter(|setting| !chooses_version(setting)).collect();
-        runs.entry((plan.workload.as_path(), plan.seed, settings)).or_default().push(record);
+        let input =
+            (plan.workload.as_path(), plan.variant.guarantee.as_deref(), plan.seed, settings);
+        runs.entry(input).or_default().push(record);
     }
     runs
 }
@@ -156,21 +161,30 @@ fn example(results: &Results) -> String {
 }
 
 /// Counts the runs of each violation.
-fn violations(results: &Results) -> BTreeMap<String, usize> {
+fn violations(results: &Results) -> BTreeMap<Violation<'_>, usize> {
     let mut counts = BTreeMap::new();
-    for violation in results.runs().into_iter().flat_map(|record| &record.violations) {
-        *counts.entry(violation.clone()).or_default() += 1;
+    for record in results.runs() {
+        let guarantee = record.plan.variant.guarantee.as_deref();
+        for fingerprint in &record.violations {
+            *counts.entry((fingerprint.as_str(), guarantee)).or_default() += 1;
+        }
     }
     counts
 }
 
-/// Returns the violations that `others` lacks, even with more or less of their signature.
+/// Names the violations that `others` lacks, even with more or less of their signature.
 fn missing_in(
-    all: &BTreeMap<String, usize>,
-    others: &BTreeMap<String, usize>,
+    all: &BTreeMap<Violation<'_>, usize>,
+    others: &BTreeMap<Violation<'_>, usize>,
 ) -> BTreeMap<String, usize> {
-    let mut missing = all.clone();
-    missing.retain(|one, _| !others.keys().any(|it| stands_for(one, it) || stands_for(it, one)));
+    let mut missing = BTreeMap::new();
+    for (&(one, guarantee), runs) in all {
+        let mut alike = others.keys().filter(|(_, its_guarantee)| *its_guarantee == guarantee);
+        if !alike.any(|(other, _)| stands_for(one, other) || stands_for(other, one)) {
+            let name = guarantee.map_or_else(|| one.into(), |it| format!("{one}, in {it}"));
+            missing.insert(name, *runs);
+        }
+    }
     missing
 }
 
@@ -303,6 +317,22 @@ mod tests {
         }
         let error = Difference::between(&with_settings(1, &[one]), &with_settings(2, &[one]), 0.25);
         assert!(error.unwrap_err().to_string().contains("--seed=2"));
+    }
+
+    #[test]
+    fn violation_is_new_in_a_guarantee_that_did_not_have_it() {
+        let gate = |failing: &[&str]| {
+            results(["crash", "power"].map(|name| {
+                let mut run = record(1, RunOutcome::Valid, &[]);
+                if failing.contains(&name) {
+                    run = record(1, RunOutcome::Violation, &["stale read"]);
+                }
+                run.plan.variant.guarantee = Some(name.into());
+                run
+            }))
+        };
+        let found = Difference::between(&gate(&["power"]), &gate(&["power", "crash"]), 0.25);
+        assert_eq!(found.unwrap().new, [("stale read, in crash".into(), 1)].into());
     }
 
     #[test]

@@ -18,6 +18,7 @@ struct Input<'a> {
     workload: &'a Path,
     seed: u64,
     settings: &'a [String],
+    guarantee: Option<&'a str>,
     is_simulated: bool,
 }
 
@@ -103,6 +104,7 @@ impl<'a> Input<'a> {
             workload: plan.workload.strip_prefix(".").unwrap_or(&plan.workload),
             seed: plan.seed,
             settings: &plan.variant.settings,
+            guarantee: plan.variant.guarantee.as_deref(),
             is_simulated: plan.variant.simulated,
         }
     }

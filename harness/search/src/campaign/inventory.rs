@@ -4,11 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use faultline_os::processes::{OURSELVES, fingerprint, sha256};
 use faultline_spec::workload::{SystemSection, Workload};
 use faultline_systems::system_file::file::SystemFile;
-use faultline_systems::system_file::{command_inputs, image_digests};
+use faultline_systems::system_file::{command_inputs, image_digests, is_program};
 use serde_json::{Value, json};
 
 use crate::runner::{Build, Variant};
@@ -24,7 +25,29 @@ pub struct Inventory {
     /// The fingerprint of each system, by its [`identity`].
     pub(super) systems: BTreeMap<String, String>,
     /// A cache of the files' hashes, because many workloads share one large program.
-    files: BTreeMap<PathBuf, String>,
+    files: BTreeMap<PathBuf, Hashed>,
+    /// Those of them that must not change. Any other may be a log that a node writes.
+    watched: BTreeSet<PathBuf>,
+}
+
+/// The hash of a file, and when the file had last been modified then.
+#[derive(Clone, Debug)]
+struct Hashed {
+    hash: String,
+    modified: Option<SystemTime>,
+}
+
+impl Hashed {
+    fn of(file: &Path) -> Self {
+        let modified = modified(file);
+        // A program may be executable but not readable. Its size is then all that we know.
+        let size = || hash(&file.metadata().map_or(0, |it| it.len()).to_string());
+        Self { hash: fingerprint(file).map_or_else(|_| size(), |hash| short(&hash)), modified }
+    }
+}
+
+fn modified(file: &Path) -> Option<SystemTime> {
+    file.metadata().ok()?.modified().ok()
 }
 
 impl Inventory {
@@ -81,6 +104,20 @@ impl Inventory {
         Some(self.add(&texts, &files))
     }
 
+    /// Notices a change of this file too, beside those of the programs among the inputs.
+    pub fn watch(&mut self, file: &Path) {
+        self.hash_of(file);
+        self.watched.insert(file.into());
+    }
+
+    /// Returns a watched file that is no longer what it was.
+    pub(super) fn changed_file(&self) -> Option<&Path> {
+        let watched = self.files.iter().filter(|(file, _)| self.watched.contains(*file));
+        let mut touched = watched.filter(|(file, then)| modified(file) != then.modified);
+        let changed = touched.find(|(file, then)| Hashed::of(file).hash != then.hash);
+        changed.map(|(file, _)| file.as_path())
+    }
+
     /// Returns the build of all systems together.
     pub(super) fn build(&self) -> Build {
         Build { system: hash_of_inputs(&self.inputs), label: self.label.clone() }
@@ -101,10 +138,10 @@ impl Inventory {
     }
 
     fn hash_of(&mut self, file: &Path) -> String {
-        // A program may be executable but not readable. Its size is then all that we know.
-        let size = || hash(&file.metadata().map_or(0, |it| it.len()).to_string());
-        let read = || fingerprint(file).map_or_else(|_| size(), |hash| short(&hash));
-        self.files.entry(file.into()).or_insert_with(read).clone()
+        if is_program(file) {
+            self.watched.insert(file.into());
+        }
+        self.files.entry(file.into()).or_insert_with(|| Hashed::of(file)).hash.clone()
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! A [`Campaign`] keeps a [`Record`] of each run in an [`Archive`], which survives a kill at any
 //! moment. [`Results`] of several machines merge into one. [`Summary`] says what was found, and the
-//! [`Origin`] of each shard what was tested. Stored files call a run a *trial*.
+//! [`Origin`] of each shard what was tested. Stored files call a run a *trial*. A gate is a
+//! campaign of its guarantees with one seed ([`GateRuns`]).
 
 mod archive;
 mod assertions;
@@ -13,6 +14,7 @@ mod earlier_violations;
 pub mod examples;
 mod file;
 mod gap;
+mod gate;
 mod inventory;
 mod known_runs;
 mod origin;
@@ -31,7 +33,9 @@ pub use archive::{Archive, is_campaign};
 pub use difference::{Change, Difference, Effect};
 pub use file::{CampaignFile, seeds};
 pub use gap::Gap;
+pub use gate::GateRuns;
 pub use inventory::Inventory;
+pub use known_runs::Acceptance;
 pub use origin::Origin;
 pub use plan::{CampaignPlan, Case};
 pub use planner::Campaign;

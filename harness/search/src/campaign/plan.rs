@@ -82,9 +82,10 @@ impl Case {
         self
     }
 
-    /// Returns the case as the command line names it, without its revision and build.
+    /// Returns the case as the command line names it, without what its files say.
     pub fn as_named(&self) -> Self {
-        let variant = Variant { revision: None, build: None, ..self.variant.clone() };
+        let known = Vec::new();
+        let variant = Variant { revision: None, build: None, known, ..self.variant.clone() };
         Self { workload: self.workload.clone(), variant }
     }
 

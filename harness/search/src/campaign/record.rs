@@ -10,12 +10,13 @@ use checker::report::{CheckReport, LoggedCrash, Warning};
 use checker::run_checks::latency;
 use checker::run_checks::{availability, commands};
 use checker::verdict::{ExitCode, Verdict};
-use faultline_base::run_directory::RunInfo;
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_lossy};
+use faultline_base::run_directory::{LATEST, RunInfo};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, RUNS, Run, RunPlan, RunResult};
+use crate::runner::{Attempt, MESSAGES, RUNS, Run, RunPlan, RunResult};
 
 /// The result of a run, from the best to the worst.
 #[derive(
@@ -105,7 +106,7 @@ impl Record {
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,
-            violations: violations(run),
+            violations: run_verdict.map(violations).unwrap_or_default(),
             explanations: run_verdict.map(explanations).unwrap_or_default(),
             skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
@@ -126,6 +127,35 @@ impl Record {
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
         self.outcome == RunOutcome::Valid && !self.earlier.is_empty()
+    }
+
+    /// Returns why it ended before any operation succeeded, if it did.
+    pub(super) fn start_failure(&self) -> Option<&str> {
+        let has_failed = match self.outcome {
+            RunOutcome::Failed => true,
+            RunOutcome::Undecided => self.metrics.get("succeeded_operations") == Some(&0),
+            RunOutcome::Valid | RunOutcome::Violation => false,
+        };
+        if has_failed { self.reason.as_deref() } else { None }
+    }
+
+    /// Returns that reason without its numbers, such as ports and names of nodes.
+    pub fn kind_of_start_failure(&self) -> Option<String> {
+        Some(self.start_failure()?.replace(|c: char| c.is_ascii_digit(), ""))
+    }
+
+    /// Returns the last directory of a run that failed, within the campaign in `directory`.
+    pub fn failed_run_within(&self, directory: &Path) -> Option<PathBuf> {
+        let entry = Path::new(RUNS).join(self.plan.id());
+        let run = directory.join(&entry).join(LATEST).read_link().ok()?;
+        Some(entry.join(run.file_name()?))
+    }
+
+    /// Returns what the process of the run has printed on standard error, in the campaign in
+    /// `directory`.
+    pub fn messages(&self, directory: &Path) -> String {
+        let file = directory.join(RUNS).join(self.plan.id()).join(MESSAGES);
+        read_lossy(&file, RECORDED_MIB_MAX).unwrap_or_default()
     }
 
     /// Returns its fingerprints, with only that of the exit for a crash that has two.
@@ -166,7 +196,7 @@ fn is_otherwise_unknown(run: &Judgement) -> bool {
     run.verdict == Verdict::Invalid && (has_unknown_check || successes(run) == 0)
 }
 
-fn successes(run: &Judgement) -> u64 {
+pub(super) fn successes(run: &Judgement) -> u64 {
     run.operations.values().map(|counts| counts.ok).sum()
 }
 
@@ -193,14 +223,12 @@ fn mutation_scores(run_verdict: &Judgement) -> BTreeMap<String, Noticed> {
 
 /// Returns all fingerprints, that of the report's first violation first. For a crash that has two,
 /// that is the one of the exit, whose signature is more exact.
-fn violations(run: &Run) -> Vec<String> {
-    let first = run.result.as_ref().and_then(|RunResult { run_verdict, .. }| {
-        let first = run_verdict.first_fingerprint()?;
-        let crash = run_verdict.logged_crashes().find(|crash| crash.line == first);
-        Some(crash.map_or(first, |crash| crash.exit.clone()))
-    });
-    let others = run.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
-    first.clone().into_iter().chain(others).collect()
+pub(super) fn violations(run_verdict: &Judgement) -> Vec<String> {
+    let Some(first) = run_verdict.first_fingerprint() else { return Vec::new() };
+    let crash = run_verdict.logged_crashes().find(|crash| crash.line == first);
+    let first = crash.map_or(first, |crash| crash.exit.clone());
+    let others = run_verdict.fingerprints().into_iter().filter(|other| *other != first);
+    [first.clone()].into_iter().chain(others).collect()
 }
 
 /// Returns the metrics by which systems are compared.

@@ -94,6 +94,23 @@ impl Results {
         self.runs_without(&self.excluded())
     }
 
+    /// Returns the runs that the shard of a gate has planned, each with its record if it has ended.
+    pub fn of_gate(&self) -> Vec<(RunPlan, Option<&Record>)> {
+        let mut runs = Vec::new();
+        for plan in self.plans.iter().filter(|plan| plan.last_seed == Some(plan.first_seed)) {
+            for run in plan.runs_of(plan.origin.as_ref().map(|origin| origin.shard)) {
+                let record = self.runs.get(&run.id());
+                runs.push((run, record));
+            }
+        }
+        runs
+    }
+
+    /// Returns why the last command did not finish its work.
+    pub fn errors(&self) -> &[String] {
+        &self.errors
+    }
+
     /// Returns the plans that count.
     pub(super) fn plans(&self) -> Vec<&CampaignPlan> {
         self.plans_without(&self.excluded())

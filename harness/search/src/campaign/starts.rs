@@ -1,9 +1,9 @@
-//! Gives up on a workload whose runs fail to start in the same way, seed after seed.
+//! Gives up on a workload whose runs fail to start in the same way, one after the other.
 
 use std::collections::BTreeMap;
 
 use super::plan::Case;
-use super::record::{Record, RunOutcome};
+use super::record::Record;
 use crate::runner::RunPlan;
 
 /// After so many identical failures in a row, a workload gets no more runs.
@@ -28,12 +28,12 @@ impl StartFailures {
     /// Takes note of a run. Returns a message if its workload is given up because of it.
     pub(super) fn add(&mut self, record: &Record) -> Option<String> {
         let streak = self.0.entry(Case::of(&record.plan)).or_default();
-        let Some(reason) = start_failure(record) else {
+        let Some(reason) = record.start_failure() else {
             streak.count = 0;
             streak.has_started = true;
             return None;
         };
-        let masked = reason.replace(|c: char| c.is_ascii_digit(), "");
+        let masked = record.kind_of_start_failure()?;
         streak.count = if masked == streak.reason { streak.count + 1 } else { 1 };
         streak.reason = masked;
         let max = if streak.has_started { FAILURES_MAX_AFTER_START } else { FAILURES_MAX };
@@ -56,19 +56,10 @@ impl StartFailures {
     }
 }
 
-/// Returns why a run ended before any operation succeeded, if it did.
-fn start_failure(record: &Record) -> Option<&str> {
-    let has_failed = match record.outcome {
-        RunOutcome::Failed => true,
-        RunOutcome::Undecided => record.metrics.get("succeeded_operations") == Some(&0),
-        RunOutcome::Valid | RunOutcome::Violation => false,
-    };
-    if has_failed { record.reason.as_deref() } else { None }
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::examples::record;
+    use super::super::record::RunOutcome;
     use super::*;
 
     /// After how many of these runs the workload is given up. An empty reason is a pass.

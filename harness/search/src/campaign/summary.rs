@@ -146,6 +146,9 @@ pub struct Group {
     /// The fingerprints of what was violated beside it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub also: BTreeSet<String>,
+    /// The guarantees whose runs had it.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub guarantees: BTreeSet<String>,
     /// The command that repeats the example.
     pub command: String,
     /// One of the runs, with a run directory if there is one.
@@ -344,15 +347,23 @@ impl Group {
         self.example.explanations.get(&self.cause).map_or(&[], Vec::as_slice)
     }
 
+    /// Names its guarantees, as in `in fails-over, survives-crash`.
+    pub fn place(&self) -> Option<String> {
+        let names = Vec::from_iter(self.guarantees.iter().map(String::as_str));
+        (!names.is_empty()).then(|| format!("in {}", names.join(", ")))
+    }
+
     fn new(cause: String, example: &Record) -> Self {
         let command = example.plan.command();
         let example = example.clone();
-        Self { cause, runs: 0, also: BTreeSet::new(), command, example }
+        let guarantees = BTreeSet::from_iter(example.plan.variant.guarantee.clone());
+        Self { cause, runs: 0, also: BTreeSet::new(), guarantees, command, example }
     }
 
     /// Counts a run. The first one whose directory was kept becomes the example.
     fn add(&mut self, record: &Record) {
         self.runs += 1;
+        self.guarantees.extend(record.plan.variant.guarantee.clone());
         if self.example.run_directory.is_none() && record.run_directory.is_some() {
             self.command = record.plan.command();
             self.example = record.clone();
@@ -411,9 +422,9 @@ fn warnings(runs: &[&Record]) -> Vec<Group> {
             let new = || Group::new(warning.to_string(), record);
             let group = groups.entry(warning.kind.name()).or_insert_with(new);
             if group.example.run_directory.is_none() && record.run_directory.is_some() {
-                *group = Group { runs: group.runs, ..new() };
+                *group = Group { runs: group.runs, guarantees: group.guarantees.clone(), ..new() };
             }
-            group.runs += 1;
+            group.add(record);
         }
     }
     groups.into_values().collect()

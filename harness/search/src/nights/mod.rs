@@ -52,9 +52,12 @@ pub struct Nights {
 pub struct Failure {
     /// What failed.
     pub fingerprint: String,
+    /// The guarantees that have it in this result.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub guarantees: Vec<String>,
     /// How it compares with the earlier results.
     pub status: Status,
-    /// Whether `--allow-known` accepts it.
+    /// Whether `--allow-known` or its gate accepts it.
     pub accepted: bool,
     /// How many runs had it in this result.
     pub runs: u64,
@@ -81,7 +84,8 @@ pub struct Failure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// No earlier night had it, and no line of `--allow-known` names it.
+    /// No earlier night had it, and no line of `--allow-known` names it. Or it has spread to
+    /// another guarantee.
     New,
     /// It had gone, and this result has it again.
     Returned,

@@ -23,6 +23,7 @@ pub(super) struct Workload {
     pub(super) path: PathBuf,
     hash: String,
     settings: Vec<String>,
+    pub(super) guarantee: Option<String>,
     is_simulated: bool,
 }
 
@@ -240,6 +241,7 @@ impl Workload {
             hash: case.workload_hash(),
             is_simulated: case.variant.simulated,
             settings: case.variant.settings,
+            guarantee: case.variant.guarantee,
         }
     }
 }

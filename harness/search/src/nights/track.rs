@@ -1,6 +1,6 @@
 //! Follows one failure through the nights, and decides when it has gone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::night::{Night, Occurrences, RunSet, Workload};
 use super::{Failure, Status};
@@ -70,6 +70,7 @@ impl<'a> Track<'a> {
         let status = match today {
             Some(_) if self.has_returned => Status::Returned,
             Some(_) if is_first && !known.names(self.fingerprint) => Status::New,
+            Some(_) if !is_first && self.has_spread(tonight, &found) => Status::New,
             Some(_) => Status::Known,
             None if self.has_gone() => Status::Gone,
             None => Status::NotSeen,
@@ -83,6 +84,7 @@ impl<'a> Track<'a> {
         let in_night = |night: &&Night| count(night.occurrences(self.fingerprint).into_iter());
         Failure {
             fingerprint: self.fingerprint.into(),
+            guarantees: guarantees(found.iter().copied()).into_iter().map(String::from).collect(),
             status,
             accepted: is_listed || today.is_some() && found.iter().all(|it| it.is_accepted),
             runs: count(found.iter().copied()),
@@ -95,6 +97,13 @@ impl<'a> Track<'a> {
             command: example.map(|(_, it)| it.command.clone()).unwrap_or_default(),
             run: run.and_then(|run| pathdiff::diff_paths(run, &tonight.directory)),
         }
+    }
+
+    /// Whether tonight has the failure in a guarantee that no earlier night had it in.
+    fn has_spread(&self, tonight: &Night, found: &[&Occurrences]) -> bool {
+        let earlier = self.seen.iter().filter(|(night, _)| !std::ptr::eq(*night, tonight));
+        let before = guarantees(earlier.map(|(_, occurrences)| *occurrences));
+        !before.is_empty() && !guarantees(found.iter().copied()).is_subset(&before)
     }
 
     /// Whether a night has tested a build that showed the failure. Its passes prove no fix.
@@ -119,6 +128,11 @@ impl Tally {
         let earlier = (0..self.failed.len()).map(|it| self.checked.len().saturating_sub(it) as f64);
         earlier.map(|left| left / (left + self.passed.len() as f64)).product()
     }
+}
+
+fn guarantees<'a>(occurrences: impl Iterator<Item = &'a Occurrences>) -> BTreeSet<&'a str> {
+    let workloads = occurrences.flat_map(|it| it.by_workload.keys());
+    workloads.filter_map(|workload| workload.guarantee.as_deref()).collect()
 }
 
 fn count<'a>(occurrences: impl Iterator<Item = &'a Occurrences>) -> u64 {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use faultline_base::output_file::{self, LineFile};
+use faultline_base::run_directory;
 use serde::Serialize;
 use walkdir::{DirEntry, WalkDir};
 
@@ -14,7 +15,7 @@ use super::log::Log;
 use super::process::remove_killed_run;
 
 /// The directory of the runs.
-pub const RUNS: &str = "trials";
+pub const RUNS: &str = run_directory::TRIALS;
 /// The directory of a search with the workload and the bundle of each finding.
 pub const FINDINGS: &str = "findings";
 /// The directory of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.

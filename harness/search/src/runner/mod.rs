@@ -53,6 +53,11 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
         true
     }
 
+    /// Whether a run that others may have kept from its verdict is repeated without any beside it.
+    fn repeats_alone(&self) -> bool {
+        false
+    }
+
     /// Returns the work that a run may leave out.
     fn shortcuts(&self, _: &Plan) -> Shortcuts {
         Shortcuts::default()
@@ -65,11 +70,12 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
 }
 
 /// Returns how many runs of a workload may be parallel, if that does not depend on the host. A
-/// single node without namespaces may listen on 0.0.0.0, where they would collide.
+/// single node without namespaces may listen on 0.0.0.0, where they would collide, and an existing
+/// cluster exists only once.
 pub fn default_jobs(workload: &Workload) -> Option<usize> {
     let system = &workload.system;
     let may_collide = system.links == Some(LinkKind::Loopback) && system.node_names().len() == 1;
-    may_collide.then_some(1)
+    (may_collide || system.is_existing_cluster()).then_some(1)
 }
 
 /// The limits within which runs are executed.

@@ -1,7 +1,7 @@
 //! Adapts the number of parallel processes to the host, and repeats runs that lacked evidence on
 //! it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use checker::verdict::ExitCode;
@@ -26,14 +26,7 @@ impl Runner {
     ) -> anyhow::Result<()> {
         let capacity = if self.fits_host { Some(Capacity::new(out)) } else { None };
         let pace = Pace { capacity, ..Pace::new(self.jobs) };
-        let mut paced = Paced {
-            planner,
-            runner: self,
-            pace,
-            running: 0,
-            again: Default::default(),
-            pending: Default::default(),
-        };
+        let mut paced = Paced::new(planner, self, pace);
 
         // No cluster outlives a command: libraries may change, or the host may crash.
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
@@ -53,26 +46,35 @@ struct Paced<'a> {
     planner: &'a mut dyn Planner,
     runner: &'a Runner,
     pace: Pace,
-    running: usize,
+    running: BTreeSet<RunPlan>,
+    /// Those of them that have had another run beside them.
+    crowded: BTreeSet<RunPlan>,
     /// The runs that wait for their next attempt.
     again: Vec<RunPlan>,
+    /// The runs whose next attempt waits until the host is free.
+    alone: Vec<RunPlan>,
     /// The last attempt of each run that is being repeated.
     pending: BTreeMap<RunPlan, Run>,
 }
 
 impl Planner<(RunPlan, Shortcuts)> for Paced<'_> {
     fn next(&mut self) -> Option<(RunPlan, Shortcuts)> {
-        if !self.pace.has_room(self.running) {
+        if !self.pace.has_room(self.running.len()) {
             return None;
         }
-        let plan = self.again.pop().or_else(|| self.planner.next())?;
-        self.running += 1;
+        let plan = self.next_plan()?;
+        self.running.insert(plan.clone());
+        if self.running.len() > 1 {
+            self.crowded.extend(self.running.iter().cloned());
+        }
         let shortcuts = self.planner.shortcuts(&plan);
         Some((plan, shortcuts))
     }
 
     fn record(&mut self, mut run: Run) -> anyhow::Result<()> {
-        self.running -= 1;
+        self.running.remove(&run.plan);
+        self.alone.retain(|plan| *plan != run.plan);
+        let was_crowded = self.crowded.remove(&run.plan);
         if let Some(earlier) = self.pending.remove(&run.plan) {
             if run.was_interrupted
                 && !matches!(run.exit_code, ExitCode::Valid | ExitCode::Violation)
@@ -80,7 +82,18 @@ impl Planner<(RunPlan, Shortcuts)> for Paced<'_> {
                 // An interrupted run does not count, but the attempt before it does.
                 return self.planner.record(earlier);
             }
-            run.earlier = earlier.into_attempts();
+            run.earlier.splice(..0, earlier.into_attempts());
+        }
+
+        if self.planner.repeats_alone()
+            && was_crowded
+            && !run.was_interrupted
+            && run.may_be_crowded_out()
+        {
+            self.pace.jobs = self.pace.jobs.min(self.running.len()).max(1);
+            self.alone.push(run.plan.clone());
+            self.pending.insert(run.plan.clone(), run);
+            return Ok(());
         }
 
         let can_repeat = !run.was_interrupted
@@ -88,7 +101,7 @@ impl Planner<(RunPlan, Shortcuts)> for Paced<'_> {
             && run.result.as_ref().is_some_and(|result| may_repeat(&result.run_verdict));
         if run.is_unknown_on_slow_host() {
             // A slow disk, for example, shows in no measurement of `Capacity`.
-            self.pace.jobs = self.pace.jobs.min(self.running + 1);
+            self.pace.jobs = self.pace.jobs.min(self.running.len() + 1);
         }
         if !run.is_unknown_on_slow_host() {
             self.pace.note_verdict();
@@ -104,6 +117,35 @@ impl Planner<(RunPlan, Shortcuts)> for Paced<'_> {
 
     fn is_done(&self) -> bool {
         self.planner.is_done()
+    }
+}
+
+impl<'a> Paced<'a> {
+    fn new(planner: &'a mut dyn Planner, runner: &'a Runner, pace: Pace) -> Self {
+        Self {
+            planner,
+            runner,
+            pace,
+            running: BTreeSet::new(),
+            crowded: BTreeSet::new(),
+            again: Vec::new(),
+            alone: Vec::new(),
+            pending: BTreeMap::new(),
+        }
+    }
+
+    /// Runs that wait for a free host come last, so that they hold up no other. But after a run
+    /// that failed, nothing else starts until its repetition shows whether any cluster can.
+    fn next_plan(&mut self) -> Option<RunPlan> {
+        self.alone.retain(|plan| self.planner.needs_verdict(&self.pending[plan]));
+        if self.alone.iter().any(|plan| self.running.contains(plan)) {
+            return None;
+        }
+        let has_failed_run = self.alone.iter().any(|plan| self.pending[plan].result.is_none());
+        if !has_failed_run && let Some(plan) = self.again.pop().or_else(|| self.planner.next()) {
+            return Some(plan);
+        }
+        self.alone.first().filter(|_| self.running.is_empty()).cloned()
     }
 }
 
@@ -187,10 +229,7 @@ mod tests {
     fn seen(attempts: Vec<Run>) -> Run {
         let mut seen = Vec::new();
         let runner = &Runner::new(Some(1), CancellationToken::new());
-        let (again, pending) = Default::default();
-        let running = attempts.len();
-        let mut paced =
-            Paced { planner: &mut seen, runner, pace: Pace::new(1), running, again, pending };
+        let mut paced = Paced::new(&mut seen, runner, Pace::new(1));
         attempts.into_iter().for_each(|run| paced.record(run).unwrap());
         assert_eq!(seen.len(), 1);
         seen.remove(0)
@@ -205,6 +244,57 @@ mod tests {
         assert_eq!(flaky.earlier[0].unknown_check.as_deref(), Some("operations"));
         assert_eq!(seen(vec![attempt(Some("recovery"), false)]).exit_code, ExitCode::Undecided);
         assert!(!seen(vec![lacking(), attempt(Some("run-complete"), true)]).was_interrupted);
+    }
+
+    /// Plans the seeds 1 to 3, and repeats runs alone.
+    struct Gate {
+        seeds: std::ops::RangeInclusive<u64>,
+        seen: Vec<Run>,
+    }
+
+    impl Planner for Gate {
+        fn next(&mut self) -> Option<RunPlan> {
+            Some(RunPlan { seed: self.seeds.next()?, ..attempt(None, false).plan })
+        }
+
+        fn record(&mut self, run: Run) -> anyhow::Result<()> {
+            self.seen.push(run);
+            Ok(())
+        }
+
+        fn repeats_alone(&self) -> bool {
+            true
+        }
+    }
+
+    /// Lets the first attempt of seed 1 end like this, and all others pass. Two runs fit on the
+    /// host. Returns which seeds were running after each start.
+    fn starts_after(first: Run) -> Vec<Vec<u64>> {
+        let mut gate = Gate { seeds: 1..=3, seen: Vec::new() };
+        let runner = &Runner::new(Some(2), CancellationToken::new());
+        let mut paced = Paced::new(&mut gate, runner, Pace::new(2));
+        let mut first = Some(first);
+        let mut starts = Vec::new();
+        loop {
+            while paced.next().is_some() {
+                starts.push(Vec::from_iter(paced.running.iter().map(|plan| plan.seed)));
+            }
+            let Some(plan) = paced.running.first().cloned() else { break };
+            let run = first.take().unwrap_or_else(|| attempt(None, false));
+            paced.record(Run { plan, ..run }).unwrap();
+        }
+        assert_eq!(gate.seen.len(), 3);
+        starts
+    }
+
+    #[test]
+    fn crowded_run_of_a_gate_is_repeated_alone_and_a_failed_one_first() {
+        let lacking = attempt(Some("operations"), false);
+        assert_eq!(starts_after(lacking), [&[1][..], &[1, 2], &[3], &[1]]);
+        let failed = Run { result: None, exit_code: ExitCode::RunFailed, ..attempt(None, false) };
+        assert_eq!(starts_after(failed), [&[1][..], &[1, 2], &[1], &[3]]);
+        let doubtful = attempt(Some("recovery"), false);
+        assert_eq!(starts_after(doubtful), [&[1][..], &[1, 2], &[3]]);
     }
 
     #[test]

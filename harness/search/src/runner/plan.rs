@@ -45,6 +45,15 @@ pub struct Variant {
     /// Values of the workload, as in `clients.rate=500/s` (`--set`).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub settings: Vec<String>,
+    /// The guarantee of a gate (`--only`).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guarantee: Option<String>,
+    /// The failures that the gate accepts in that guarantee.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub known: Vec<String>,
+    /// Further arguments that `run` passes on to the runs of a gate, as in `--retries=2`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub arguments: Vec<String>,
     /// The version of workload and program, where results of different versions must not mix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
@@ -54,6 +63,19 @@ pub struct Variant {
 }
 
 impl Variant {
+    /// Returns a variant for each chosen guarantee of a gate. Any other workload has only this one.
+    pub fn for_each_guarantee(&self, workload: &Workload) -> Vec<Self> {
+        if workload.guarantees.is_empty() {
+            return vec![self.clone()];
+        }
+        let variants = workload.chosen_guarantees().map(|guarantee| Self {
+            guarantee: Some(guarantee.name.clone()),
+            known: guarantee.known.clone(),
+            ..self.clone()
+        });
+        variants.collect()
+    }
+
     /// Fails unless its program and its planted bug take effect on a workload.
     pub fn check(&self, workload: &Workload) -> Result<(), String> {
         let programs = &Programs::on_all(self.program.clone());
@@ -87,8 +109,12 @@ impl RunPlan {
     /// one for any other plan.
     pub(crate) fn id(&self) -> String {
         let text = serde_json::to_vec(self).expect("plans always serialise");
-        let name: String = self.name().chars().take(NAME_MAX).collect();
-        format!("{name}-{}-{}", self.seed, &sha256(&text)[..8])
+        let id = format!("{}-{}", self.seed, &sha256(&text)[..8]);
+        // It lies deep in the directory of its gate, and the path of a Unix socket must be short.
+        if self.variant.guarantee.is_some() {
+            return id;
+        }
+        format!("{}-{id}", String::from_iter(self.name().chars().take(NAME_MAX)))
     }
 
     /// Returns the name of the workload: its file without directory and ending.
@@ -98,8 +124,8 @@ impl RunPlan {
 
     /// Returns the name of the workload with its changes, as in `swarm (double-vote, simulated)`.
     pub fn title(&self) -> String {
-        let Variant { plant, mutant, simulated, program, settings, .. } = &self.variant;
-        let mut changes: Vec<String> = Vec::new();
+        let Variant { plant, mutant, simulated, program, settings, guarantee, .. } = &self.variant;
+        let mut changes = Vec::from_iter(guarantee.clone());
         changes.extend(plant.iter().cloned());
         changes.extend(mutant.map(|mutant| mutant.name()));
         changes.extend(program.iter().map(|path| path.display().to_string()));
@@ -120,11 +146,13 @@ impl RunPlan {
         let command = if self.variant.simulated { "simulate" } else { "run" };
         let mut arguments = vec![command.into(), self.workload.display().to_string()];
         arguments.extend([format!("--seed={}", self.seed), "--repeat=1".into()]);
-        let Variant { plant, mutant, program, settings, .. } = &self.variant;
+        let Variant { plant, mutant, program, settings, guarantee, .. } = &self.variant;
         arguments.extend(plant.iter().map(|bug| format!("--plant={bug}")));
         arguments.extend(mutant.map(|mutant| format!("--sabotage={}", mutant.name())));
         arguments.extend(program.iter().map(|path| format!("--node-bin={}", path.display())));
         arguments.extend(settings.iter().map(|setting| format!("--set={setting}")));
+        arguments.extend(guarantee.iter().map(|name| format!("--only={name}")));
+        arguments.extend_from_slice(&self.variant.arguments);
         arguments
     }
 

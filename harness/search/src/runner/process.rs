@@ -1,6 +1,5 @@
 //! Executes a run as a child process.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
@@ -27,6 +26,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
+use super::conclusion::may_repeat;
 use super::plan::RunPlan;
 
 /// The directory beside the runs in which they share prepared clusters.
@@ -43,7 +43,7 @@ const LOST_FRACTION_MIN: f64 = 0.1;
 const CI_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
 /// The work that a run may leave out, because its planner does not need it.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Shortcuts {
     /// The mutation score takes a tenth of the CPU time of a run that passes.
     pub(crate) skips_mutation_score: bool,
@@ -51,6 +51,19 @@ pub(crate) struct Shortcuts {
     pub(crate) ends_after_violation: bool,
     /// The run ends without watching the healed system.
     pub(crate) skips_watch: bool,
+    /// A run that passes gets no report, because it leaves only one line.
+    pub(crate) skips_report_of_pass: bool,
+}
+
+impl Default for Shortcuts {
+    fn default() -> Self {
+        Self {
+            skips_mutation_score: false,
+            ends_after_violation: false,
+            skips_watch: false,
+            skips_report_of_pass: true,
+        }
+    }
 }
 
 /// A run that has ended.
@@ -95,6 +108,18 @@ pub struct RunResult {
     pub run_verdict: Judgement,
 }
 
+/// What `faultline run --json` says of the attempts that `--retries` has repeated.
+#[derive(Deserialize)]
+struct Retried {
+    earlier: Vec<RetriedAttempt>,
+}
+
+#[derive(Deserialize)]
+struct RetriedAttempt {
+    reason: String,
+    seconds: f64,
+}
+
 /// What `faultline run --json` says of a run that failed.
 #[derive(Deserialize)]
 struct FailedRun {
@@ -137,11 +162,13 @@ impl RunPlan {
                 let reported = run_error(&output)?;
                 // A shortage may have kept the run from reporting it, so check the host again.
                 resources::check(out)?;
-                let message = match reported {
-                    Some(message) => message,
-                    None => last_message(&messages)?,
-                };
-                Some(format!("{status}: {}", without_directory(&message, &directory)))
+                Some(match reported {
+                    Some(message) => without_directory(&message, &directory).into(),
+                    None => {
+                        let message = last_message(&messages)?;
+                        format!("{status}: {}", without_directory(&message, &directory))
+                    }
+                })
             }
         };
         // A pass or violation without a result counts as a failed run.
@@ -149,7 +176,7 @@ impl RunPlan {
             (ExitCode::Valid | ExitCode::Violation, None) => ExitCode::RunFailed,
             (code, _) => code,
         };
-        let earlier = Vec::new();
+        let earlier = retried_attempts(&output);
         Ok(Run { plan: self, exit_code, took, earlier, directory, result, error, was_interrupted })
     }
 
@@ -161,10 +188,13 @@ impl RunPlan {
         shortcuts: Shortcuts,
     ) -> io::Result<Command> {
         let mut arguments = self.arguments();
-        // A run that passed leaves one line.
-        arguments.extend(["--json".into(), "--report-failures-only".into()]);
-        arguments.push(format!("--out={}", directory.display()));
-        if !self.variant.simulated {
+        arguments.extend(["--json".into(), format!("--out={}", directory.display())]);
+        if shortcuts.skips_report_of_pass {
+            arguments.push("--report-failures-only".into());
+        }
+        if self.variant.simulated {
+            arguments.push("--trial".into());
+        } else {
             let hash = fingerprint(Path::new(OURSELVES)).map_err(io::Error::other)?;
             arguments.push(format!("--trial={hash}"));
             arguments.push(format!("--prepared={}", prepared.display()));
@@ -191,11 +221,6 @@ impl RunPlan {
 }
 
 impl Run {
-    /// Returns the fingerprints of all violations.
-    pub(crate) fn fingerprints(&self) -> BTreeSet<String> {
-        self.result.as_ref().map(|result| result.run_verdict.fingerprints()).unwrap_or_default()
-    }
-
     /// Returns why the verdict is unknown, if it is.
     pub(crate) fn unknown(&self) -> Option<Unknown<'_>> {
         Unknown::of(&self.result.as_ref()?.run_verdict)
@@ -214,9 +239,18 @@ impl Run {
         self.unknown().is_some_and(|unknown| was_slow || unknown.is_due_to_host())
     }
 
+    /// Whether the runs beside it may be all that kept it from a verdict: the host was too slow, or
+    /// the run itself failed, as it does if a node is not ready in time.
+    pub(super) fn may_be_crowded_out(&self) -> bool {
+        let Some(result) = &self.result else { return true };
+        self.unknown().is_some_and(|unknown| unknown.is_only_due_to_host())
+            || self.is_unknown_on_slow_host() && may_repeat(&result.run_verdict)
+    }
+
     /// Returns all attempts up to this one.
     pub(super) fn into_attempts(mut self) -> Vec<Attempt> {
-        let reason = self.unknown().map(|it| it.to_string()).unwrap_or_default();
+        let reason = self.unknown().map(|it| it.to_string());
+        let reason = reason.or_else(|| self.error.clone()).unwrap_or_default();
         let took_ms = self.took.as_millis() as u64;
         let unknown_check = self.unknown_check();
         self.earlier.push(Attempt { reason, took_ms, unknown_check });
@@ -277,6 +311,16 @@ fn exit_code(status: ExitStatus) -> ExitCode {
 fn last_line<T: DeserializeOwned>(output: &Path) -> Option<T> {
     let text = read_text(output, RECORDED_MIB_MAX).ok()?;
     serde_json::from_str(text.lines().last()?).ok()
+}
+
+fn retried_attempts(output: &Path) -> Vec<Attempt> {
+    let Some(Retried { earlier }) = last_line(output) else { return Vec::new() };
+    let attempts = earlier.into_iter().map(|RetriedAttempt { reason, seconds }| Attempt {
+        reason,
+        took_ms: (seconds * 1e3) as u64,
+        unknown_check: None,
+    });
+    attempts.collect()
 }
 
 /// Reads why the run failed from the output of `faultline run --json`. Fails if it was a shortage.

@@ -50,6 +50,13 @@ impl Progress {
         }
     }
 
+    /// Shows a text on a terminal, and nothing elsewhere.
+    pub(crate) fn show_on_terminal(&self, text: &str) {
+        if let Some(bar) = &self.bar {
+            bar.set_message(sanitize::line(&text));
+        }
+    }
+
     /// Estimates the time left from the pace so far.
     fn left(&self, now: Instant) -> Option<Duration> {
         let each = (now - self.started).checked_div(u32::try_from(self.ended).ok()?)?;

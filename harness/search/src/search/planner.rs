@@ -134,7 +134,12 @@ impl Planner for SearchPlanner<'_> {
     fn shortcuts(&self, plan: &RunPlan) -> Shortcuts {
         let ends_after_violation =
             self.running.get(plan).is_some_and(|job| self.jobs().may_end_early(job));
-        Shortcuts { skips_mutation_score: true, ends_after_violation, skips_watch: true }
+        Shortcuts {
+            skips_mutation_score: true,
+            ends_after_violation,
+            skips_watch: true,
+            skips_report_of_pass: true,
+        }
     }
 
     fn is_done(&self) -> bool {

@@ -7,7 +7,8 @@
 //! faults: [{ guarantee: survives-crash, after: recovery, for: 1s, kill: all }]
 //! ```
 //!
-//! A run stores that text. So it replays without the files, and `shrink` sees ordinary rules.
+//! The run of a guarantee reads the gate with `only`, which leaves out the rules of the others. It
+//! stores that text. So it replays without the files, and `shrink` sees ordinary rules.
 
 use std::path::Path;
 
@@ -126,14 +127,19 @@ impl GateSyntax<'_> {
     }
 }
 
-/// Whether a rule `needs` a built-in guarantee that the gate lacks, or one that it cannot play.
-/// Validation reports any other name.
+/// Whether a rule `needs` a built-in guarantee that the gate lacks, one that it cannot play, or one
+/// that is known to fail. Validation reports any other name.
 fn lacks_needed(rule: &Value, guarantees: &[Branch]) -> bool {
     let mut names = rule["needs"].as_sequence().into_iter().flatten().filter_map(Value::as_str);
     names.any(|name| match guarantees.iter().map(Branch::value).find(|it| it["name"] == name) {
-        Some(needed) => !needed["not_played"].is_null(),
+        Some(needed) => !needed["not_played"].is_null() || has_known_failure(needed),
         None => Guarantee::built_in_text(name).is_some(),
     })
+}
+
+fn has_known_failure(guarantee: &Value) -> bool {
+    let known = &guarantee["known"];
+    known.is_string() || !known[0].is_null()
 }
 
 fn read_built_in(name: &str) -> Result<(String, String), String> {

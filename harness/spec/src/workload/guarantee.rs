@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
 use super::expect::Progress;
 use super::rule::{FaultRule, RawRule};
@@ -23,6 +23,8 @@ const DIRECTORY: &str = "guarantees/";
 pub const DEFAULT_WAIT: Duration = Duration::from_secs(45);
 /// A step waits so much longer than `progress` allows, so that this check sees the outage.
 const MARGIN: Duration = Duration::from_secs(5);
+/// A guess at how long a rule waits for the system, to compare the lengths of guarantees.
+const USUAL_WAIT: Duration = Duration::from_secs(3);
 
 /// A promise of the system, with the rules that test it.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -54,6 +56,11 @@ pub struct Guarantee {
     #[serde(default)]
     #[schemars(with = "Vec<RawRule>")]
     pub faults: Vec<FaultRule>,
+    /// In a gate: the fingerprint of a failure that you accept in this guarantee, or a list of
+    /// them, as in the file of `--allow-known`. A failing guarantee prints the line to paste.
+    #[serde(default, deserialize_with = "one_or_more")]
+    #[schemars(with = "OneOrMore")]
+    pub known: Vec<String>,
     /// Why its rules are not played, which makes it unknown. A run adds this if its machine lacks a
     /// fault.
     #[serde(default)]
@@ -61,6 +68,21 @@ pub struct Guarantee {
     /// Why its rules test less than it promises, which makes it unknown too.
     #[serde(skip)]
     pub weakness: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "write a fingerprint in quotes, or a list of them")]
+#[schemars(inline)]
+enum OneOrMore {
+    One(String),
+    More(Vec<String>),
+}
+
+fn one_or_more<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+    Ok(match OneOrMore::deserialize(from)? {
+        OneOrMore::One(one) => vec![one],
+        OneOrMore::More(all) => all,
+    })
 }
 
 impl Guarantee {
@@ -87,6 +109,30 @@ impl Guarantee {
 }
 
 impl Workload {
+    /// Lists the guarantees that `only` has chosen. Each gets a run of its own.
+    pub fn chosen_guarantees(&self) -> impl Iterator<Item = &Guarantee> {
+        let only = self.only.as_ref();
+        self.guarantees.iter().filter(move |it| only.is_none_or(|names| names.contains(&it.name)))
+    }
+
+    /// Whether the gate accepts some failure of a chosen guarantee.
+    pub fn has_known_failure(&self) -> bool {
+        self.chosen_guarantees().any(|guarantee| !guarantee.known.is_empty())
+    }
+
+    /// Estimates how long the rules of a guarantee take.
+    pub fn length_of(&self, guarantee: &Guarantee) -> Duration {
+        let mut storm = Duration::ZERO;
+        let mut in_turn = Duration::ZERO;
+        for rule in self.rules_of(guarantee) {
+            match &rule.during {
+                Some(during) => storm = storm.max(during.end),
+                None => in_turn += (rule.length() + USUAL_WAIT) * rule.laps.unwrap_or(1) as u32,
+            }
+        }
+        storm + in_turn
+    }
+
     /// Iterates over the rules that test a guarantee.
     pub fn rules_of<'a>(&'a self, guarantee: &'a Guarantee) -> impl Iterator<Item = &'a FaultRule> {
         let is_own = |rule: &&FaultRule| rule.guarantee.as_ref() == Some(&guarantee.name);

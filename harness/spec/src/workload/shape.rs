@@ -48,7 +48,7 @@ pub struct Workload {
     #[serde(with = "units::DurationText")]
     pub duration: Duration,
     /// What the system promises: names of built-in guarantees (`faultline list guarantees`), or
-    /// files. Each is tested by its own rules, after those of `faults`, and gets its own result.
+    /// files. Each gets a run of its own, which plays the rules of `faults` and then its own.
     #[serde(default)]
     pub guarantees: Vec<Guarantee>,
     /// The names of the guarantees to test, as `--only` sets them; default all.

@@ -72,6 +72,19 @@ impl Setting {
         self.path.first().map_or("", |(key, _)| key)
     }
 
+    /// Returns the key whose value it sets.
+    pub fn last_key(&self) -> &str {
+        self.path.last().map_or("", |(key, _)| key)
+    }
+
+    /// Returns it as `--set` takes it, whichever flag it came from.
+    pub fn assignment(&self) -> String {
+        if self.flag == "--set" {
+            return self.text.clone();
+        }
+        format!("{}={}", self.first_key(), serde_json::json!(self.value))
+    }
+
     /// Returns the flag and its text.
     pub fn flag(&self) -> (&'static str, &str) {
         (self.flag, &self.text)

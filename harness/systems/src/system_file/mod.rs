@@ -40,7 +40,7 @@ use self::file::request::Request;
 pub use self::file::secrets::{Secret, sealed};
 use self::file::{Leadership, SystemFile, keep};
 pub use self::nodes::companions::{
-    Omission, Omissions, StoredCompanions, command_inputs, is_private,
+    Omission, Omissions, StoredCompanions, command_inputs, is_private, is_program,
 };
 use self::nodes::exposure::Exposure;
 use self::nodes::host_network::HostNetwork;

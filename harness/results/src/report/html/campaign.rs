@@ -68,6 +68,7 @@ fn section(directory: &Path, group: &Group, is_further: bool) -> String {
         counted(group.runs, "run"),
         explanation(group.explanation()),
     );
+    text.extend(group.place().map(|place| format!("<p>Seen {}.</p>\n", escape(&place))));
     if let Some(reason) = &group.example.reason {
         text += &format!("<p>{}</p>\n", escape(reason));
     }

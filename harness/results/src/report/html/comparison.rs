@@ -1,7 +1,7 @@
 //! Two runs side by side: their inputs, verdicts, latencies, availability and charts. The older one
 //! is the base.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context;
 use checker::analysis::Judgement;
@@ -20,6 +20,7 @@ use super::run_data::RunData;
 use super::runs::started;
 use super::tables::{duration, latencies, table};
 use super::{address, charts, class, differences, head};
+use crate::gate::is_gate;
 use crate::old_runs::OldRun;
 use crate::stored::read_verdict;
 use crate::story::has_no_recovery;
@@ -35,8 +36,12 @@ pub(crate) fn can_compare(first: &OldRun, second: &OldRun) -> bool {
 /// Builds the page that compares two runs, which may come in any order.
 pub(crate) fn page(mut runs: [&OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
     runs.sort_by_key(|run| (run.started, &run.path));
-    let sides = [Side::read(runs[0], limits)?, Side::read(runs[1], limits)?];
     let mut page = head("Two runs compared", "form-action 'none'") + &introduction(runs);
+    if runs.iter().any(|run| is_gate(&run.path)) {
+        page += &format!("<h2>Guarantees</h2>\n{}", guarantees(runs)?);
+        return Ok(page + "<h2>What differs</h2>\n" + &inputs(runs) + "</main></body></html>\n");
+    }
+    let sides = [Side::read(runs[0], limits)?, Side::read(runs[1], limits)?];
     page += "<h2>What differs</h2>\n";
     page += &inputs(runs);
     page += "<h2>Verdicts</h2>\n";
@@ -170,6 +175,20 @@ fn inputs(runs: [&OldRun; 2]) -> String {
             .into();
     }
     columns("input", &rows)
+}
+
+/// Compares the result of each guarantee of two gates.
+fn guarantees(runs: [&OldRun; 2]) -> anyhow::Result<String> {
+    let mut by_name = BTreeMap::new();
+    for (side, run) in runs.iter().enumerate() {
+        for result in read_verdict(&run.path)?.into_iter().flat_map(|it| it.guarantees) {
+            let known = if result.known { " (known)" } else { "" };
+            let cells = by_name.entry(result.name).or_insert_with(|| ["–".into(), "–".into()]);
+            cells[side] = format!("{}{known} {}", verdict(result.verdict), escape(&result.detail));
+        }
+    }
+    let rows = by_name.into_iter().map(|(name, [base, newer])| vec![escape(&name), base, newer]);
+    Ok(columns("guarantee", &Vec::from_iter(rows)))
 }
 
 fn verdicts(sides: &[Side; 2]) -> String {

@@ -12,6 +12,7 @@ mod commands;
 mod comparison;
 mod copies;
 mod differences;
+mod gate;
 mod kinds;
 mod live;
 mod logs;
@@ -47,6 +48,7 @@ use faultline_spec::objects;
 use sha2::{Digest, Sha256};
 
 pub(super) use self::campaign::campaign;
+pub(super) use self::gate::gate;
 use self::quotes::Quotes;
 use self::run_data::RunData;
 pub(super) use self::search::search;

@@ -31,6 +31,13 @@ impl Navigation {
         self
     }
 
+    /// Adds the link to the gate that the page belongs to.
+    pub(crate) fn within_gate(mut self, name: &str) -> Self {
+        let link = format!("{}runs/{}/", self.root, address(name));
+        self.items.push(format!("<a href=\"{link}\">gate <b>{}</b></a>", escape(name)));
+        self
+    }
+
     /// Adds the name of the page itself.
     pub(crate) fn at(mut self, name: &str) -> Self {
         self.items.push(format!("<span>{}</span>", escape(name)));

@@ -90,6 +90,13 @@ pub(crate) fn archive_without_page(archive: &OldArchive, state: State) -> String
     live::page(state, &title(archive), &about, &table_of_runs(archive, &format!("{RUNS}/")))
 }
 
+/// Builds the page of a gate that has not ended.
+pub(crate) fn running_gate(gate: &OldRun) -> String {
+    let about = "<p>Its guarantees appear here when it ends. These runs have begun.</p>";
+    let runs = table_of_runs(&OldArchive::of_gate(gate), &format!("{RUNS}/"));
+    live::page(State::Running, &gate.info.workload, about, &runs)
+}
+
 fn how_to_write_page(archive: &OldArchive) -> String {
     let path = archive.path.to_string_lossy();
     let path = shlex::try_quote(&path).unwrap_or_default();
@@ -187,9 +194,14 @@ fn row(run: &OldRun) -> Vec<String> {
 /// Describes a run. `prefix` leads from the page to the directory that has it.
 fn cells(run: &OldRun, prefix: &str) -> Vec<String> {
     let name = run.name();
+    let mut link =
+        format!("<a href=\"{}/\">{}</a>", address(&format!("{prefix}{name}")), escape(&name));
+    if let [guarantee] = Vec::from_iter(run.info.plan.chosen_guarantees())[..] {
+        link += &format!(" {}", escape(&guarantee.name));
+    }
     vec![
-        format!("<a href=\"{}/\">{}</a>", address(&format!("{prefix}{name}")), escape(&name)),
-        result(run.state),
+        link,
+        result(run.state) + &run.part(),
         started(&run.info.started),
         run.info.seed.to_string(),
         format!("{:.1} MB", run.bytes() as f64 / 1e6),

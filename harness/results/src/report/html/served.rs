@@ -2,7 +2,7 @@
 
 pub(crate) use super::comparison::{can_compare, choice, page as comparison};
 pub(crate) use super::navigation::Navigation;
-pub(crate) use super::runs::{Filter, archive_without_page, kept_runs, list};
+pub(crate) use super::runs::{Filter, archive_without_page, kept_runs, list, running_gate};
 use super::{SCRIPT, escape, fingerprint, head, live};
 
 /// Returns the Content-Security-Policy for all pages. A stored page may have the style of any

@@ -284,6 +284,7 @@ pub(super) fn options() -> Options {
         commit: None,
         fail_fast: false,
         ends_after_violation: false,
+        is_in_gate: false,
         watches: true,
         hold: false,
         publish: Default::default(),

@@ -18,7 +18,7 @@ const OF_CLUSTER: &[&str] = &["fails-over", "replicas-catch-up"];
 const OF_LEADER: &[&str] = &["survives-elections"];
 const OF_STORAGE: &[&str] = &["survives-slow-disk", "survives-crash", "survives-power-loss"];
 
-/// It comes last, because the reference node cannot add again what it has removed.
+/// It needs `members` in the system file.
 pub(super) const OF_MEMBERS: &str = "survives-member-changes";
 /// Only the team of a system knows whether it promises these.
 pub(super) const OF_DEPLOYMENT: &[&str] =

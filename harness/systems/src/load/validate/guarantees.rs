@@ -37,6 +37,8 @@ impl Validation<'_> {
         let is_name = !name.is_empty() && name.chars().all(is_plain);
         self.require(is_name, path, "a guarantee needs a `name` of letters, digits, `-` and `_`");
         self.require(!promise.is_empty(), path, format!("`{name}` needs a `promise`"));
+        let has_blank_line = guarantee.known.iter().any(|line| line.trim().is_empty());
+        self.require(!has_blank_line, path, format!("`known` of `{name}` needs a fingerprint"));
 
         let workload = self.workload;
         let rules = Vec::from_iter(workload.rules_of(guarantee));

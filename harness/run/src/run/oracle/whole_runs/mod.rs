@@ -46,8 +46,6 @@ fn no_broken_server_passes_and_no_correct_one_fails() {
         if cases == 1 || !truth.allows(judgement.verdict) {
             show(&script, &judgement);
         }
-        let worst = judgement.guarantees.iter().map(|guarantee| guarantee.verdict).max();
-        assert!(worst.is_none_or(|worst| worst == judgement.verdict), "{seed}: {judgement:#?}");
         seeds.entry((truth, judgement.verdict)).or_default().push(seed);
     }
 

@@ -87,12 +87,21 @@ pub fn command_inputs(program: &str, arguments: &[String], directory: &Path) -> 
     let parts =
         arguments.iter().flat_map(|argument| argument.split([' ', '\n', '=', ':', '"', '\'', ';']));
     let named = arguments.iter().map(String::as_str).chain(parts).map(|word| directory.join(word));
-    let files = find_program(program, Some(directory)).into_iter().chain(named);
+    let modules = python_modules(arguments).map(|file| directory.join(file));
+    let files = find_program(program, Some(directory)).into_iter().chain(named).chain(modules);
     let programs = BTreeSet::from_iter(files.filter(|file| is_program(file)));
     programs.iter().flat_map(|program| with_imports(program)).collect()
 }
 
-fn is_program(path: &Path) -> bool {
+/// Lists the files that `-m NAME` can mean.
+fn python_modules(arguments: &[String]) -> impl Iterator<Item = String> {
+    let named = arguments.windows(2).filter(|pair| pair[0] == "-m");
+    let paths = named.map(|pair| pair[1].replace('.', "/"));
+    paths.flat_map(|path| [format!("{path}.py"), format!("{path}/__main__.py")])
+}
+
+/// Whether a file is an executable or a script.
+pub fn is_program(path: &Path) -> bool {
     let is_script = path.extension().is_some_and(|end| SCRIPTS.iter().any(|script| end == *script));
     let Ok(file) = path.metadata() else { return false };
     let is_executable = file.permissions().mode() & 0o111 != 0;

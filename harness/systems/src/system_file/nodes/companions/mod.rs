@@ -18,7 +18,7 @@ use serde_json::json;
 use serde_yaml::Value;
 use walkdir::{DirEntry, WalkDir};
 
-pub use self::inputs::command_inputs;
+pub use self::inputs::{command_inputs, is_program};
 use self::omission::Filter;
 pub use self::omission::{Omission, Omissions, is_private};
 pub use self::upgrade::StoredCompanions;

@@ -5,7 +5,7 @@
     FAULTLINE_REPOSITORY: ""       # the Git URL of Faultline, if the image has no `faultline`
     FAULTLINE_REF: HEAD            # a tag, a branch or a full commit hash
     FAULTLINE_WORKLOADS: workloads # files, folders or patterns, separated by spaces or newlines
-    FAULTLINE_ARGUMENTS: ""        # further arguments of `faultline run`
+    FAULTLINE_ARGUMENTS: ""        # further arguments of `faultline run`, such as `--shard auto`
   cache:
     key: faultline-$CI_JOB_NAME_SLUG # jobs may differ in image, architecture and FAULTLINE_REF
     paths: [.faultline-install]

@@ -5,7 +5,7 @@ inputs:
     description: Workload files, folders or patterns, separated by spaces or newlines
     default: workloads
   arguments:
-    description: Further arguments of `faultline run`, separated by spaces or newlines
+    description: Further arguments of `faultline run`, such as `--shard 2/3`, separated by spaces or newlines
     default: ""
   artifact:
     description: The name of the artifact with the runs of a failed or cancelled job; empty for none
@@ -88,7 +88,9 @@ runs:
       if: (failure() || cancelled()) && inputs.artifact != '' && inputs.install-only != 'true'
       with:
         name: ${{ inputs.artifact }}
-        # `latest` is a link to one of the others.
+        # The others are links to runs.
         path: |
           runs
           !runs/latest/**
+          !runs/*/guarantees/**
+          !runs/*/trials/*/latest/**

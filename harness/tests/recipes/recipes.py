@@ -22,7 +22,8 @@ from runners import ACTION, ROOT, GitHub, GitLab, Job, parse
 
 PAGES = (ROOT / "docs/ci.md").read_text() + (ROOT / "docs/search.md").read_text()
 BLOCKS = re.findall(r"```(?:sh|yaml foreign)\n(.*?)```", PAGES, re.DOTALL)
-COMMAND, GITHUB, GITLAB, NIGHTLY, PARALLEL, SEARCH = BLOCKS  # a new block needs a test
+# A new block needs a test.
+COMMAND, GITHUB, GITLAB, SPLIT_ON_GITHUB, SPLIT_ON_GITLAB, NIGHTLY, PARALLEL, SEARCH = BLOCKS
 FAULTLINE = f'#!/bin/sh\nexec "{Path(sys.argv[1]).resolve()}" "$@"\n'
 FIXED = r"\d (gone|not seen)"  # which one depends on how many runs had each failure
 SITES = tempfile.mkdtemp()
@@ -199,6 +200,22 @@ class Examples(Site):
         for part in parts:
             GitHub(self.site, cancel, number).run(jobs["part"], part)
         return GitHub(self.site, number=number).run(jobs["whole"])
+
+    def test_shards_of_a_gate_play_each_guarantee_once(self) -> None:
+        """Their cluster cannot start, which saves their faults and still says which was tried."""
+        system = {"kind": "maelstrom", "nodes": 1, "program": "/bin/false"}
+        guarantees = ["survives-pause", "survives-crash"]
+        gate = {"system": system, "workload": "echo", "guarantees": guarantees}
+        write(self.site / "project/gate.yaml", json.dumps(gate))
+        on_github = parse(SPLIT_ON_GITHUB)["jobs"]["faults"]
+        on_gitlab = self.pipeline(SPLIT_ON_GITLAB)
+        for jobs in (
+            [GitHub(self.site).run(on_github, part) for part in "123"],
+            [GitLab(self.site).run(on_gitlab, "faults", part) for part in (1, 2, 3)],
+        ):
+            played = [re.findall(r"(?m)^ [A-Z]+ +(survives-\w+)", job.log) for job in jobs]
+            self.assertEqual(played, [["survives-pause"], ["survives-crash"], []])
+            self.assertEqual([job.code == 0 for job in jobs], [False, False, True])
 
     def test_first_command_has_the_exit_code_of_the_verdict(self) -> None:
         write(self.site / "bin/faultline", FAULTLINE)

@@ -2,8 +2,6 @@
 promise: Replicas that were cut off or down catch up, and can then take over.
 min_nodes: 3
 faults:
-  # The isolated replica must serve no stale reads.
-  - { after: recovery, for: 3s, partition: { isolate: follower } }
   # Replicas that were down must stand in for the leader.
   - after: recovery
     sequence:
@@ -22,3 +20,10 @@ faults:
       - { heal: all }
       - { inject: [kill: leader] }
       - { on: { served: { writes: 20 } } }
+  # The isolated replica must serve no stale reads. No election follows, which could repair it
+  # before the end of the guarantee needs it.
+  - after: recovery
+    sequence:
+      - { name: { replica: follower }, for: 3s, partition: { isolate: $replica } }
+      - { wait: 10s, until: { served: { writes: 20 } } }
+      - { for: 1s, kill: $replica }

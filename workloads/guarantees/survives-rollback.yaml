@@ -1,7 +1,12 @@
 # yaml-language-server: $schema=../../docs/schema/guarantee.json
 promise: After an upgrade of all nodes, each can return to the original version.
 faults:
-  - { after: recovery, per_node: true, for: 100ms, upgrade: { node: any, to: next } }
+  # The next version must read the files that a hook has made the original one write.
+  - after: recovery
+    per_node: true
+    sequence:
+      - { for: 100ms, hook: { name: "*", node: all } }
+      - { for: 100ms, upgrade: { node: any, to: next } }
   # A hook may rewrite the files in the format of the next version.
   - after: recovery
     sequence:

@@ -1,11 +1,10 @@
-//! The check `guarantees`: where the rules of a guarantee wait for the system, it serves within the
-//! limits of the gate.
+//! The check `guarantees`: where a guarantee waits for writes, for a node or for a leader, those
+//! come within the limit of that step, or else of the gate.
 //!
 //! For example, a user's guarantee cuts off two of three nodes and waits for writes. `progress`
 //! demands none then, because no majority is healthy. But this system has promised them.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
 use checker_base::history::{Event, History};
 use checker_base::nemesis::{FaultLine, Note};
@@ -102,6 +101,13 @@ fn doubt(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan) -> Option
     if let Some(obstacle) = &guarantee.obstacle {
         return Some(format!("{name} cannot pass: {obstacle}"));
     }
+    // Any other event only aims a fault. Without it, the guarantee has not been tested.
+    let mut waits = lines_of(history, guarantee).filter(|line| is_expired_wait(line));
+    if let Some(wait) =
+        waits.find(|line| matches!(Awaited::of(line), Awaited::Leader | Awaited::Other))
+    {
+        return Some(format!("{name} {}", printable(FaultLine::of(wait).missed()?)));
+    }
     let ended = Note::RuleEnded.lines(history).filter_map(|line| FaultLine::of(line).rule());
     let ended = BTreeSet::from_iter(ended);
     if !guarantee.rules.iter().all(|rule| ended.contains(rule)) {
@@ -127,6 +133,36 @@ fn writes_in_storm(history: &History, plan: &RunPlan, guarantee: &GuaranteePlan)
     Some(served.filter(|it| it.completed_time().is_some_and(|at| storm.contains(&at))).count())
 }
 
+/// What a step or a rule has waited for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Awaited {
+    Writes,
+    Ready,
+    Leader,
+    /// The first writes after a heal.
+    Service,
+    /// The probe `rejoined` of a node.
+    Rejoin,
+    Other,
+}
+
+impl Awaited {
+    fn of(line: &Event) -> Self {
+        let event = FaultLine::of(line).event();
+        if Note::NoRecovery.is(line) {
+            if line.node.is_some() { Self::Rejoin } else { Self::Service }
+        } else if !event["served"].is_null() {
+            Self::Writes
+        } else if !event["ready"].is_null() {
+            Self::Ready
+        } else if !event["leader"].is_null() {
+            Self::Leader
+        } else {
+            Self::Other
+        }
+    }
+}
+
 struct Waits<'a> {
     history: &'a History,
     plan: &'a RunPlan,
@@ -142,36 +178,50 @@ impl Waits<'_> {
     fn violation(&self, guarantee: &GuaranteePlan, line: &Event) -> Option<Violation> {
         let wait = FaultLine::of(line);
         let waited = wait.waited_ns()?;
+        let missed = printable(wait.missed()?);
         let time = line.time.saturating_sub(waited)..line.time;
         let limit = self.limit_of(line).filter(|limit| waited >= *limit)?;
         let is_excused = self.host.mostly_slow(time.start, time.end).is_some()
             || operator::was_needed(self.history, time.start, time.end);
-        // A line about one node has the answer of its probe `rejoined` as evidence.
-        if is_excused || line.node.is_none() && !self.is_unserved(&time, self.excluded(line)) {
+        if is_excused {
             return None;
         }
 
         let GuaranteePlan { name, promise, .. } = guarantee;
-        let summary = format!(
-            "in {name}, the system did not serve for {} from {}; the limit is {}",
-            duration(waited),
-            seconds(time.start),
-            duration(limit)
-        );
-        let missed = printable(wait.missed()?);
+        let not_served = fingerprint!("{name} did not serve in time");
+        // Probes are the evidence about nodes and leaders, and clients about writes.
+        let (fingerprint, what) = match Awaited::of(line) {
+            Awaited::Writes if wait.own_limit_ns().is_some() && self.is_unserved(line, limit) => {
+                (not_served, format!("a step {missed}"))
+            }
+            Awaited::Writes | Awaited::Service if self.is_unserved(line, limit) => {
+                let (length, from) = (duration(waited), seconds(time.start));
+                (not_served, format!("the system did not serve for {length} from {from}"))
+            }
+            Awaited::Rejoin => (not_served, missed.clone()),
+            Awaited::Ready => {
+                (fingerprint!("{name}: a node was not ready in time"), format!("a step {missed}"))
+            }
+            Awaited::Leader => {
+                (fingerprint!("{name}: no leader was elected in time"), format!("a step {missed}"))
+            }
+            Awaited::Writes | Awaited::Service | Awaited::Other => return None,
+        };
+        let summary = format!("in {name}, {what}; the limit is {}", duration(limit));
         let steps = vec![format!("The gate promises: {promise}"), format!("But: {missed}.")];
-        let violation =
-            Violation::new(fingerprint!("{name} did not serve in time"), summary, steps);
+        let violation = Violation::new(fingerprint, summary, steps);
         Some(violation.at(time.end).with_outage(Outage::during(time)))
     }
 
-    /// Returns the limit that the gate states for a wait. Without one, no system is called broken.
+    /// Returns the stated limit of a wait. Without one, no system is called broken.
     fn limit_of(&self, line: &Event) -> Option<u64> {
-        if Note::NoRecovery.is(line) {
-            return self.plan.expect.recovers_within;
-        }
-        let is_for_writes = !FaultLine::of(line).event()["served"].is_null();
-        Some(self.plan.expect.progress.filter(|_| is_for_writes)?.within_ns)
+        let expect = &self.plan.expect;
+        let of_gate = match Awaited::of(line) {
+            Awaited::Writes | Awaited::Leader => expect.progress.map(|limit| limit.within_ns),
+            Awaited::Ready | Awaited::Service | Awaited::Rejoin => expect.recovers_within,
+            Awaited::Other => None,
+        };
+        FaultLine::of(line).own_limit_ns().or(of_gate)
     }
 
     /// Returns the node whose writes do not count for a wait.
@@ -182,24 +232,40 @@ impl Waits<'_> {
         earlier.rfind(|named| FaultLine::of(named).name() == Some(name))?.node.as_deref()
     }
 
-    /// Whether no write succeeded in a time, although clients tried the leader, or else every node.
-    /// A write without a node has a client that chooses the nodes itself.
-    fn is_unserved(&self, time: &Range<u64>, excluded: Option<&str>) -> bool {
+    /// Whether the system is to blame for an expired wait for writes, and not the pace of the
+    /// clients: they tried the leader in vain, or else every node, or no other node ever led.
+    ///
+    /// A gate limits the time without any write. The limit of a step is for all that it awaits, if
+    /// the clients have sent so many.
+    fn is_unserved(&self, line: &Event, limit: u64) -> bool {
+        let time = line.time - limit.min(line.time)..line.time;
+        let excluded = self.excluded(line);
+        // A write without a node has a client that chooses the nodes itself.
         let counts = |node: Option<&str>| node.is_none() || node != excluded;
         let mut tried = BTreeSet::new();
+        let (mut sent, mut served) = (0, 0);
         for write in self.history.views().filter(|it| time.contains(&it.invoked_time())) {
             if !self.plan.demands.tests_writing(&write) || !counts(write.node()) {
                 continue;
             }
+            sent += 1;
             if is_served(&write) && write.completed_time() <= Some(time.end) {
-                return false;
+                served += 1;
+            } else {
+                tried.insert(write.node());
             }
-            tried.insert(write.node());
+        }
+        let wait = FaultLine::of(line);
+        let awaited = wait.event()["served"]["writes"].as_u64().unwrap_or(1);
+        let could_meet_own_limit = wait.own_limit_ns().is_some() && sent >= awaited;
+        if served > 0 && !could_meet_own_limit {
+            return false;
         }
         let leaders = Leaders::of(self.history);
         let leader = leaders.at(time.end).map(String::as_str);
         let mut nodes = self.plan.nodes.iter().map(|node| Some(node.as_str()));
-        tried.contains(&None)
+        !counts(leader)
+            || tried.contains(&None)
             || tried.contains(&leader)
             || !tried.is_empty() && nodes.all(|node| !counts(node) || tried.contains(&node))
     }

@@ -24,6 +24,7 @@ pub mod commands;
 pub mod consensus;
 pub mod convergence;
 pub mod degradation;
+pub mod durability;
 pub mod durable_copies;
 pub mod evidence;
 pub mod faults_effective;

@@ -8,6 +8,7 @@ use checker_base::history::History;
 use checker_base::models::{Family, InitialValues, Model};
 use checker_base::report::CheckReport;
 use checker_base::verdict::Verdict;
+use checker_run_checks::durability;
 use checker_timeline::faults::faults;
 
 use super::error::Error;
@@ -104,7 +105,9 @@ fn malformed(path: &Path, error: checks::Error) -> Error {
 }
 
 /// Merges the reports into one verdict: a violation outweighs unknown, which outweighs a pass.
-fn merge(history: &History, checks: Vec<CheckReport>, is_run: bool) -> Judgement {
+fn merge(history: &History, mut checks: Vec<CheckReport>, is_run: bool) -> Judgement {
+    // The model calls a read of lost data stale, which says less. So the loss comes first.
+    checks.sort_by_key(|it| !(it.name == durability::NAME && it.verdict == Verdict::Invalid));
     let mut verdict = Judgement {
         faults: faults(history),
         operations: history.counts(),

@@ -10,7 +10,7 @@ use checker_base::models::Model;
 use checker_base::report::CheckReport;
 use checker_base::trace::Trace;
 use checker_run_checks::degradation::Degradation;
-use checker_timeline::baseline::{Calm, DEFAULT_LIMIT};
+use checker_timeline::baseline::Calm;
 use checker_timeline::host::Host;
 
 use super::Task;
@@ -61,7 +61,7 @@ pub(crate) struct Run {
 impl Run {
     /// Returns what is needed to compare its history with the baseline.
     pub(crate) fn degradation<'a>(&'a self, history: &'a History) -> Degradation<'a> {
-        let limit = Duration::from_nanos(self.plan.expect.recovers_within.unwrap_or(DEFAULT_LIMIT));
+        let limit = Duration::from_nanos(self.plan.expect.recovery_limit());
         Degradation {
             history,
             demands: &self.plan.demands,

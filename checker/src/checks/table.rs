@@ -6,9 +6,9 @@ use checker_run_checks::consensus::{
     disk_repairs, follower_reads, raft, split_votes, wire_leaders,
 };
 use checker_run_checks::{
-    availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
-    guarantees, invariants, members_agree, messages_per_operation, node_logs, nodes_alive,
-    operations, progress, recovery, run_complete, warnings,
+    availability, commands, convergence, durability, durable_copies, evidence, faults_effective,
+    final_reads, guarantees, invariants, members_agree, messages_per_operation, node_logs,
+    nodes_alive, operations, progress, recovery, run_complete, warnings,
 };
 use checker_timeline::host;
 
@@ -79,6 +79,8 @@ pub(super) static CHECKS: &[Row] = &[
         Class::Safety, "read the output of the commands in the report (docs/own-tests.md)")
         .cause(2).stops_early()
         .tags(&[Tag::QuotesErrors, Tag::QuotesOutput, Tag::ExplainsTotalFailure]),
+    row(When::Run(&[durability::NAME]), &OfRun(|i, run| durability::check(i.history, &run.plan)),
+        Class::Safety, "read the logs of the nodes, and repeat the run"),
     row(When::NamedRule, &Rule, Class::Protocol, RUN_LONGER),
     row(When::OptionalRule, &OptionalRule, Class::Protocol, RUN_LONGER),
     row(When::Run(&[wire_leaders::NAME]), &OfRun(|i, _| wire_leaders::check(i.history, i.traces)),

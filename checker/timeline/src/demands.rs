@@ -27,12 +27,37 @@ pub struct Demands {
     /// Whether the workload has guarantees.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_gate: bool,
+    /// How the run of a guarantee keeps data that nobody overwrites.
+    #[serde(skip_serializing_if = "OldData::is_none")]
+    pub old_data: OldData,
     /// The warnings that the workload accepts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allowed_warnings: BTreeSet<WarningKind>,
     /// How the system file defines the clients, if it does.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<ClientKind>,
+}
+
+/// Where a run keeps writes that it only reads again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum OldData {
+    /// It keeps none.
+    #[default]
+    None,
+    /// Its objects keep every write, as lists do.
+    InObjects,
+    /// Each such write has a key of its own.
+    InNewKeys {
+        /// Whether the workload lets a read lack an acknowledged write for a while.
+        may_be_stale: bool,
+    },
+}
+
+impl OldData {
+    fn is_none(&self) -> bool {
+        *self == Self::None
+    }
 }
 
 /// What decides the outcome of an operation, in a run with a system file.

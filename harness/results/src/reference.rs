@@ -11,9 +11,9 @@ use checker::mutation::{self, Anomaly, Mutation};
 use checker::report::WarningKind;
 use checker::run_checks::consensus::{disk_repairs, follower_reads, split_votes, wire_leaders};
 use checker::run_checks::{
-    convergence, durable_copies, evidence, faults_effective, final_reads, guarantees, invariants,
-    members_agree, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
-    run_complete, skipped_checks,
+    convergence, durability, durable_copies, evidence, faults_effective, final_reads, guarantees,
+    invariants, members_agree, messages_per_operation, node_logs, nodes_alive, operations,
+    progress, recovery, run_complete, skipped_checks,
 };
 use checker::timeline::host;
 use checker::verdict::ExitCode;
@@ -133,7 +133,7 @@ const SYNONYMS: &[(&[&str], &[&str])] = &[
     (&["packet loss"], &["packets"]),
     (&["lost response", "retry", "idempotence"], &["responses"]),
     (&["gc pause"], &["pause"]),
-    (&["data loss"], &["power_loss", "set-full", durable_copies::NAME]),
+    (&["data loss"], &["power_loss", "set-full", durability::NAME, durable_copies::NAME]),
     (&["mutation", "mutation testing", "mutant", "mutants"], &[mutation::NAME]),
     (&["unknown", "undecided"], &["3"]),
 ];
@@ -239,6 +239,7 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
         guarantees::NAME,
         "The guarantee of the run was played to its end, and the system served where its rules wait.",
     ),
+    (durability::NAME, "No write is lost that the run of a guarantee has left alone to its end."),
     (final_reads::NAME, "Every object was read after the last fault had healed."),
     (
         mutation::NAME,

@@ -104,7 +104,7 @@ const EXIT_CODES: &str = "Exit codes: 0 pass, 1 fail (a violation), 2 bad usage 
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run workloads against a cluster, inject faults, and check the history
-    Run(run::RunArguments),
+    Run(Box<run::RunArguments>),
     /// Start a cluster, and run a test or a shell that requests faults
     With(with::WithArguments),
     /// Start a cluster in the background, for a test that runs outside Faultline

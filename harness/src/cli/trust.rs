@@ -27,12 +27,16 @@ pub(super) fn ask_before_faults<'a>(
         };
         let faults = workload.faults.iter().flat_map(FaultRule::faults);
         let takes_requests = Fault::KINDS.iter().any(|kind| workload.prepares_for(kind));
-        let hooks: Vec<&str> = if workload.drawn.is_empty() && !takes_requests {
+        let mut hooks: Vec<&str> = if workload.drawn.is_empty() && !takes_requests {
             faults.map(Fault::hook_name).collect()
         } else {
             // Another seed may draw any of them, and a command may request any.
             file.hooks.keys().map(String::as_str).chain([TRANSFER]).collect()
         };
+        if !workload.guarantees.is_empty() {
+            // A guarantee calls these before its rules, and pauses followers after them.
+            hooks.extend(file.maintenance_hooks().into_iter().chain(["pause"]));
+        }
         lines.extend(hooks.into_iter().filter_map(|hook| line(file, hook)));
     }
     if lines.is_empty() {

@@ -243,7 +243,7 @@ fn cluster_that_cannot_start_is_reported_once() {
     let all = "--set=guarantees=[survives-pause, survives-crash, survives-crash-loop]";
     let report = check(&place, &["run", "gate.yaml", all, "--jobs=2"], 4, &["no licence"]);
     assert_eq!(report.matches("no licence").count(), 1, "{report}");
-    assert!(report.contains("without a result: survives-crash"), "{report}");
+    assert!(report.contains("without a result: survives-pause"), "{report}");
 }
 
 #[test]

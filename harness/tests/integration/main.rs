@@ -45,6 +45,7 @@ mod outages;
 mod own_files;
 mod prepared;
 mod processes;
+mod proofs;
 mod protocols;
 mod recovery;
 mod regressions;

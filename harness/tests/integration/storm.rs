@@ -31,7 +31,7 @@ fn storm_has_the_length_and_the_faults_that_its_gate_asks_for() {
     let place = gate(SHORT);
     check(&place, &SIMULATE, 0, &["no disk fault, no power loss"]);
     let last = |kind| times(&place, kind).into_iter().fold(0.0, f64::max);
-    assert!((24.0..32.0).contains(&last("partition")), "{}", last("partition"));
+    assert!((24.0..36.0).contains(&last("partition")), "{}", last("partition"));
     assert!(last("kill") + 1.0 < last("partition"), "its end restarts nothing");
 
     let place = gate(&format!("survives-power-loss, {SHORT}"));

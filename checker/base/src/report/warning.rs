@@ -58,7 +58,8 @@ pub enum WarningKind {
     /// had more errors, less than half the rate, or ten times the latency.
     Degraded,
     /// A healthy replica applied no entry for `recovers_within`, although another was ahead. This
-    /// needs a `digest` with an `index`.
+    /// needs a `digest` with an `index`. Or a guarantee needed a follower, and writes resumed only
+    /// after an election, or not at all.
     StuckReplica,
     /// No write was acknowledged before the last fault began, so there was no data to lose.
     NoWriteBeforeFaults,

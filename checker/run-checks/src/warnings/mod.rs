@@ -69,6 +69,12 @@ const WARNINGS: &[Row] = &[
     Row { kind: Kind::Degraded, find: Find::Outage(outages::degraded), advice: STATE_LIMIT },
     Row { kind: Kind::StuckReplica, find: Find::Outage(replicas::stuck), advice: STATE_LIMIT },
     Row {
+        kind: Kind::StuckReplica,
+        find: Find::Outage(replicas::needed_in_vain),
+        advice: "look for the cause with `faultline logs`; if the system needs all of its nodes, \
+                 set `expect.progress` to `off`",
+    },
+    Row {
         kind: Kind::WriteOutage,
         find: Find::OutageOfClients(outages::write_outage),
         advice: "look for the cause with `faultline logs`; if the system may take so long, allow \

@@ -8,7 +8,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use checker_base::history::History;
-use checker_base::text::name;
+use checker_base::nemesis::{FaultLine, Note};
+use checker_base::text::{name, printable};
 use checker_timeline::host::Host;
 
 use super::Run;
@@ -35,6 +36,20 @@ pub(super) fn stuck(run: &Run<'_>, host: &Host) -> Vec<String> {
             .find_map(|same| by_node.values().find_map(|other| describe(run, host, same, other)))
     };
     by_node.values().filter_map(first_standstill).collect()
+}
+
+/// Says which followers did not help when the end of a guarantee needed them.
+pub(super) fn needed_in_vain(run: &Run<'_>, host: &Host) -> Vec<String> {
+    let mut messages = Vec::new();
+    for line in Note::FollowerNeeded.lines(run.history) {
+        let need = FaultLine::of(line);
+        let began = need.began_ns().unwrap_or_default();
+        let ended = began.saturating_add(need.waited_ns().unwrap_or_default());
+        if host.mostly_slow(began, ended).is_none() {
+            messages.extend(need.what().map(printable));
+        }
+    }
+    messages
 }
 
 fn positions(history: &History) -> impl Iterator<Item = Position<'_>> {

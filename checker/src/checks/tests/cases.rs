@@ -133,8 +133,23 @@ fn of_nodes() -> Vec<Case> {
         r#"! logs {"leader":"n1","waited_ns":9,"nodes":{"n1":{"last":9,"commit":9},"n2":@}}"#;
     let write = "0 write 66743000000001 66743000000001";
     let durable = "! durable [66743000000001] node=n1";
+    let old = r#"0 write 7 7 key=k9; ! phase {"phase":"final-reads"}"#;
+    let lost =
+        format!("{old}; 1 read null null key=k9 node=n1; 2 read null <7|null> key=k9 node=n2");
+    let lagging = format!("{old}; 1 read null null key=k9 node=n1; 2 read null 7 key=k9 node=n2");
+    let late = format!("{lagging};;;;;;;;;; 1 read null <7|null> key=k9 node=n1");
+    let early = format!("{lagging}; 1 read null <7|null> key=k9 node=n1");
+    let in_transaction = r#"0 txn [["w","k9",7]] [["w","k9",7]]; ! phase {"phase":"final-reads"};
+                            1 txn [["r","k9",null]] [["r","k9",<7|null>]]"#;
+    let mut in_transaction = durability(in_transaction, false);
+    in_transaction.plan["model"] = "rw-register".into();
     let copies = format!("! durable [] node=n1; <{durable}; {write}|{write}; {durable}>");
     vec![
+        durability(&lost, false),
+        in_transaction,
+        durability(&format!("{old}; 1 read null <7|fail> key=k9"), false).unknown(),
+        durability(&late, true),
+        durability(&early, true).unknown(),
         named("wire-leaders", leaders),
         named("wire-leaders", r#"! wire-leader {"term":1} node=n1"#).traces("n1.1 <1|2> leader"),
         named("nodes-alive", "<|! node-died {} node=n1>"),
@@ -212,6 +227,11 @@ fn of_evidence() -> Vec<Case> {
         named("run-complete", phases),
     ];
     cases.map(Case::unknown).into()
+}
+
+fn durability(history: &str, may_be_stale: bool) -> Case {
+    let demands = json!({ "old_data": { "in_new_keys": { "may_be_stale": may_be_stale } } });
+    named("durability", history).before(&format!("! workload {demands}"))
 }
 
 /// A case of the row of a model.

@@ -45,6 +45,8 @@ pub(super) enum Change {
     NoPermanentFault,
     /// A node went down or came back.
     Nodes,
+    /// The first writes of a guarantee have ended, which came as fast as the system took them.
+    UsualLoad,
     Other,
 }
 
@@ -107,6 +109,7 @@ impl Situation {
                 self.leaders = names(&line.value).collect();
                 None
             }
+            _ if Note::FirstWritesEnded.is(line) => Some(Change::UsualLoad),
             // The time that a cluster has to recover begins when the operator is done.
             _ if Note::Operator.is(line) => Some(Change::Other),
             _ if Note::RestStarted.is(line) || Note::RestEnded.is(line) => {

@@ -36,6 +36,9 @@ pub struct Tracker {
     scope: Scope,
     /// The fraction of the baseline's rate that is enough.
     fraction: f64,
+    /// Whether all incidents are compared with the time before the first. The calm times of a gate
+    /// are so short that they may show only the burst that a rate limit allows after a fault.
+    keeps_first_baseline: bool,
     situation: Situation,
     clients: Clients,
     /// The latest windows in which the system was well. They are the next incident's baseline.
@@ -67,6 +70,7 @@ impl Tracker {
         Self {
             scope,
             fraction: scope.fraction(demands),
+            keeps_first_baseline: scope == Scope::Run || demands.is_gate,
             situation: Situation::default(),
             clients: Clients::default(),
             good: Windows::default(),
@@ -81,6 +85,7 @@ impl Tracker {
     /// Takes the demands of a workload that was not known at first, before its first fault.
     pub fn set_demands(&mut self, demands: &Demands) {
         self.fraction = self.scope.fraction(demands);
+        self.keeps_first_baseline |= demands.is_gate;
     }
 
     pub fn begin(&mut self, time: u64, request: Request<'_>) {
@@ -113,10 +118,12 @@ impl Tracker {
                 self.baseline = self.original.take();
                 self.good = Windows::default();
             }
-            // A baseline is measured with the same nodes throughout.
-            Change::Nodes if self.baseline.is_none() => self.good = Windows::default(),
+            // A baseline is measured with the same nodes and the same load throughout.
+            Change::Nodes | Change::UsualLoad if self.baseline.is_none() => {
+                self.good = Windows::default();
+            }
             Change::Other if was_calm && line.fault.is_some() => self.renew_baseline(&down_before),
-            Change::Nodes | Change::Other => {}
+            Change::Nodes | Change::UsualLoad | Change::Other => {}
         }
 
         if self.is_calm() {
@@ -143,6 +150,11 @@ impl Tracker {
         self.current.as_ref().map(|comparison| &comparison.calm)
     }
 
+    /// Lists the calm times that have ended.
+    pub fn earlier(&self) -> &[Calm] {
+        &self.ended
+    }
+
     /// Whether clients have just tried a kind of operation in vain that worked before this calm
     /// time, and has not worked in it. That needs no baseline.
     pub fn lacks_kind(&self, now: u64) -> bool {
@@ -164,7 +176,7 @@ impl Tracker {
     /// Takes the latest good windows as the baseline of the fault that begins. If the last incident
     /// has not ended, they are still those from before it.
     fn renew_baseline(&mut self, down: &BTreeSet<String>) {
-        if self.scope == Scope::Run && self.baseline.is_some() {
+        if self.keeps_first_baseline && self.baseline.is_some() {
             return;
         }
         // A permanent fault takes a while to show all its effects, such as timeouts.

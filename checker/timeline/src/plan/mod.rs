@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::stored::{RUN_FORMAT, read_run_json};
+use crate::baseline::DEFAULT_LIMIT;
 use crate::conditions::Premise;
 use crate::demands::Demands;
 
@@ -97,6 +98,13 @@ pub struct Expectations {
     /// The fraction of the mutants of each kind that the run must detect, in percent.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notices: BTreeMap<String, f64>,
+}
+
+impl Expectations {
+    /// Returns how long the system may take to recover, which is a default if none is stated.
+    pub fn recovery_limit(&self) -> u64 {
+        self.recovers_within.unwrap_or(DEFAULT_LIMIT)
+    }
 }
 
 /// How often a rule of the fault schedule can fire in a run, and how often it must.

@@ -1,7 +1,8 @@
 //! Says what a run has tested and what it has left open, so that nobody reads more into a pass.
 
 use checker::analysis::{Class, Judgement};
-use checker::run_checks::{availability, progress};
+use checker::run_checks::{availability, durability, progress};
+use checker::timeline::demands::OldData;
 use checker::timeline::plan::GuaranteePlan;
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
@@ -72,6 +73,9 @@ fn open(info: &RunInfo, left_out: &[&GuaranteePlan], verdicts: &[&Judgement]) ->
     if info.plan.guarantees.iter().any(|it| it.lacks_snapshots && !left_out.contains(&it)) {
         untested.push("forced snapshot (docs/gate.md#the-storm)");
     }
+    if lacks_old_data(info, verdicts) {
+        untested.push("old data (docs/gate.md#what-each-guarantee-proves)");
+    }
     if !untested.is_empty() {
         open.push(format!("no {}", untested.join(", no ")));
     }
@@ -82,6 +86,15 @@ fn open(info: &RunInfo, left_out: &[&GuaranteePlan], verdicts: &[&Judgement]) ->
         open.push(format!("{} was not checked", progress::NAME));
     }
     open
+}
+
+fn lacks_old_data(info: &RunInfo, verdicts: &[&Judgement]) -> bool {
+    match info.plan.demands.old_data {
+        OldData::None => !info.plan.guarantees.is_empty(),
+        OldData::InObjects => false,
+        // The system may have refused new keys.
+        OldData::InNewKeys { .. } => verdicts.iter().any(|it| it.check(durability::NAME).is_none()),
+    }
 }
 
 #[cfg(test)]

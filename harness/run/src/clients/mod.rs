@@ -13,6 +13,7 @@ mod final_requests;
 mod leases;
 mod memory;
 mod offset;
+mod old_data;
 mod patience;
 mod pool;
 mod recent_writes;

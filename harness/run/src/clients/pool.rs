@@ -9,6 +9,7 @@ use faultline_systems::{Client, Membership};
 use super::acknowledged::Acknowledged;
 use super::drain_progress::DrainProgress;
 use super::exchanges::Exchanges;
+use super::old_data::OldKeys;
 use super::recent_writes::RecentWrites;
 use super::router::Router;
 use super::runner::ClientProcess;
@@ -41,6 +42,7 @@ pub struct ClientPool {
     pub(crate) undelivered: Arc<Undelivered>,
     pub(crate) exchanges: Arc<Exchanges>,
     pub(crate) worked: Arc<Worked>,
+    pub(crate) old_keys: Arc<OldKeys>,
     /// The clients of a broker after their work, still connected.
     pub(crate) consumers: Mutex<Vec<ClientProcess>>,
 }
@@ -62,6 +64,7 @@ impl ClientPool {
             undelivered: Arc::default(),
             exchanges: Arc::default(),
             worked: Arc::default(),
+            old_keys: Arc::default(),
             consumers: Mutex::default(),
         }
     }

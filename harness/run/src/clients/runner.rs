@@ -78,6 +78,8 @@ pub struct ClientProcess {
     pub(super) steering: Option<Arc<Steering>>,
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
+    /// Whether the current operation is one that no other client may follow or repeat.
+    is_apart: bool,
     random: Random,
     /// Process number in the history. A new one is taken after every *info*.
     process: u64,
@@ -129,6 +131,7 @@ impl ClientProcess {
             side_processes: Vec::new(),
             next_process: pool.next_process.clone(),
             follows: None,
+            is_apart: false,
             memory: Memory::new(workload),
             leases: Leases::new(workload.provokes_refusals()),
             next_number: 0,
@@ -225,6 +228,14 @@ impl ClientProcess {
         self.perform_and_revise(&operation, std::convert::identity).await
     }
 
+    /// Performs and records an operation on old data, which no other client may overwrite.
+    pub(super) async fn perform_apart(&mut self, operation: Operation) -> Outcome {
+        self.is_apart = true;
+        let outcome = self.perform_as_is(operation).await;
+        self.is_apart = false;
+        outcome
+    }
+
     /// Performs an operation that is complete, and records what `revise` makes of its outcome.
     pub(super) async fn perform_and_revise(
         &mut self,
@@ -295,7 +306,7 @@ impl ClientProcess {
 
         // Update the recent writes, which the reads of other clients follow.
         let is_ok = outcome.event_type == EventType::Ok;
-        if is_ok {
+        if is_ok && !self.is_apart {
             self.worked.note(operation);
         }
         let followed = self.follows.take();
@@ -305,7 +316,10 @@ impl ClientProcess {
             self.recent_writes.failed(&key);
         }
         let has_written = is_ok && !is_read(operation);
-        if has_written && let Some(key) = &operation.key {
+        if has_written
+            && !self.is_apart
+            && let Some(key) = &operation.key
+        {
             self.recent_writes.add(self.index, key);
         }
 

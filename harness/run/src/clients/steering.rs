@@ -29,8 +29,8 @@ pub(crate) struct Steering {
 /// Why clients wait before their next operation.
 #[derive(Clone, Copy, Debug, Default)]
 struct Pauses {
-    /// Whether the digests of the nodes are compared, or have stayed different.
-    is_paused: bool,
+    /// Since when the digests of the nodes are compared, or have stayed different.
+    since: Option<Instant>,
     /// How many steps with `rest` are under way.
     rests: usize,
 }
@@ -67,18 +67,23 @@ impl Drop for Rest {
 
 impl Pauses {
     fn stop_clients(&self) -> bool {
-        self.is_paused || self.rests > 0
+        self.since.is_some() || self.rests > 0
     }
 }
 
 impl Steering {
     /// Lets clients wait before their next operation, or go on.
     pub(crate) fn set_paused(&self, is_paused: bool) {
-        self.pauses.send_modify(|pauses| pauses.is_paused = is_paused);
+        self.pauses.send_modify(|pauses| pauses.since = is_paused.then(Instant::now));
     }
 
     pub(crate) fn is_paused(&self) -> bool {
-        self.pauses.borrow().is_paused
+        self.pauses.borrow().since.is_some()
+    }
+
+    /// Returns for how long the digests have been compared already.
+    pub(crate) fn time_paused(&self) -> Duration {
+        self.pauses.borrow().since.map(|since| since.elapsed()).unwrap_or_default()
     }
 
     /// Whether clients must wait for [`Self::resumed`].

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::active_keys::ActiveKeys;
+use super::old_data::OldKeys;
 use super::pool::ClientPool;
 use super::runner::ClientProcess;
 use super::session::Session;
@@ -23,6 +24,7 @@ use super::zeros::Zeros;
 pub(super) struct Shared {
     pub(super) active_keys: ActiveKeys,
     zeros: Zeros,
+    old_keys: Arc<OldKeys>,
     steering: Arc<Steering>,
     recorder: Arc<Recorder>,
 }
@@ -32,6 +34,7 @@ impl Shared {
         Self {
             active_keys: ActiveKeys::new(&workload.workload),
             zeros: Zeros::new(workload),
+            old_keys: pool.old_keys.clone(),
             steering: pool.steering.clone(),
             recorder: pool.recorder.clone(),
         }
@@ -146,7 +149,11 @@ impl Worker {
     }
 
     /// Performs a planned operation, together with those that belong to it.
-    async fn perform(&mut self, planned: Operation) {
+    async fn perform(&mut self, mut planned: Operation) {
+        if let Some(old) = self.shared.old_keys.instead_of(&mut planned) {
+            self.shared.old_keys.perform(&mut self.runner, old).await;
+            return;
+        }
         let keys = &self.shared.active_keys;
         if let Action::Session(action) = planned.action {
             let new = || Session::new(self.plan.first_assignment());

@@ -9,60 +9,84 @@ use faultline_base::recorder::WriteCount;
 use faultline_spec::plan::Occurrence;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
-use super::command::RecoveryWait;
 use super::occurrence::OccurrenceTask;
+use super::opening::Opening;
+use super::proof::Proof;
 
 /// Occurrences with their tasks, in order.
 type Occurrences = Vec<(OccurrenceTask, Occurrence)>;
 
+/// What happens around the turns.
+pub(crate) struct Chain {
+    pub(crate) proof: Proof,
+    /// None unless the run plays a guarantee.
+    pub(crate) opening: Option<Opening>,
+    /// Is cancelled when the cluster has recovered from the last turn of a guarantee.
+    pub(crate) has_recovered: CancellationToken,
+}
+
 /// Plays each turn once the cluster has recovered from the last.
-pub(super) async fn follow(mut chain: Occurrences, wait: RecoveryWait) {
+pub(super) async fn follow(mut occurrences: Occurrences, chain: Chain) {
+    let Chain { proof, mut opening, has_recovered } = chain;
+    let is_guarantee = opening.is_some();
     let mut failovers = Vec::new();
-    while let Some((_, first)) = chain.first() {
-        let of_turn = chain.iter().take_while(|(_, it)| it.turn() == first.turn());
-        let length = if first.storm.is_some() { of_turn.count() } else { 1 };
-        let mut turn = Vec::from_iter(chain.drain(..length));
-        let is_last = chain.is_empty();
-        let goes_on = if turn[0].1.storm.is_some() {
-            storm(turn, &wait, is_last, &failovers).await
+    while let Some((task, first)) = occurrences.first() {
+        if let Some(opening) = opening.take_if(|_| !first.after_start)
+            && !opening.play(&proof, task).await
+        {
+            return;
+        }
+
+        let of_turn = occurrences.iter().take_while(|(_, it)| it.turn() == first.turn());
+        let is_storm = first.storm.is_some();
+        let length = if is_storm { of_turn.count() } else { 1 };
+        let mut turn = Vec::from_iter(occurrences.drain(..length));
+        let tasks = if is_storm {
+            storm(turn, &proof, &failovers).await
         } else {
             let (task, occurrence) = turn.remove(0);
-            single_rule(task, occurrence, &wait, is_last, &mut failovers).await
+            Vec::from_iter(single_rule(task, occurrence, &proof, &mut failovers).await)
         };
-        if !goes_on {
+        let Some(task) = tasks.first() else { return };
+
+        // After the last turn, no further rule would notice a node that does not return.
+        if is_guarantee
+            && occurrences.is_empty()
+            && proof.has_recovered(&task.events, task.rule).await
+        {
+            has_recovered.cancel();
+        }
+        for task in &tasks {
+            task.record(Note::RuleEnded, FaultLine::default());
+        }
+        if proof.is_strict && !is_storm && task.has_stalled {
             return;
         }
     }
 }
 
-/// Adds the failovers that the rule has seen. Returns whether the next turn may come.
+/// Adds the failovers that the rule has seen. Returns its task, unless its turn did not come.
 async fn single_rule(
     mut task: OccurrenceTask,
-    occurrence: Occurrence,
-    wait: &RecoveryWait,
-    is_last: bool,
+    mut occurrence: Occurrence,
+    proof: &Proof,
     failovers: &mut Vec<Duration>,
-) -> bool {
-    let Some(waited) = task.await_turn(&occurrence, wait).await else { return false };
+) -> Option<OccurrenceTask> {
+    let waited = task.await_turn(&occurrence, proof).await?;
     task.record(Note::RuleStarted, FaultLine::default().waited_ns(waited));
+    occurrence.slow_down(occurrence.slowdown(failovers));
     task.rounds(occurrence).await;
-    task.end_turn(wait, is_last).await;
-    task.record(Note::RuleEnded, FaultLine::default());
     failovers.append(&mut task.failovers);
-    !(wait.is_strict && task.has_stalled)
+    Some(task)
 }
 
-/// Plays the rules of a storm side by side. Returns whether the next turn may come.
-async fn storm(
-    turn: Occurrences,
-    wait: &RecoveryWait,
-    is_last: bool,
-    failovers: &[Duration],
-) -> bool {
+/// Plays the rules of a storm side by side. Returns a task of each, unless its turn did not come.
+async fn storm(turn: Occurrences, proof: &Proof, failovers: &[Duration]) -> Vec<OccurrenceTask> {
     let (task, first) = &turn[0];
-    let Some(waited) = task.await_turn(first, wait).await else { return false };
-    let slowdown = first.storm.as_ref().map_or(1, |storm| storm.slowdown(failovers));
+    let Some(waited) = task.await_turn(first, proof).await else { return Vec::new() };
+    let slowdown = first.slowdown(failovers);
     let mut rules = BTreeMap::<usize, Occurrences>::new();
     for (task, mut occurrence) in turn {
         occurrence.slow_down(slowdown);
@@ -76,12 +100,7 @@ async fn storm(
         occurrences[0].0.record(Note::RuleStarted, line);
         running.spawn(rule_of_storm(occurrences, start));
     }
-    let tasks = Vec::from_iter(running.join_all().await.into_iter().flatten());
-    tasks[0].end_turn(wait, is_last).await;
-    for task in tasks {
-        task.record(Note::RuleEnded, FaultLine::default());
-    }
-    true
+    running.join_all().await.into_iter().flatten().collect()
 }
 
 /// Plays the occurrences that can begin within their rule's part of a storm. Returns the last task.

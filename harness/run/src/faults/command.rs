@@ -1,7 +1,6 @@
 //! What the scheduler, its tasks and the fault injector tell each other.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use faultline_spec::plan::{Condition, PlannedFault};
 use tokio::sync::oneshot;
@@ -9,7 +8,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::effect::Effect;
-use super::full_recovery::FullRecovery;
 use super::roles::Roles;
 
 /// What the fault injector is to do.
@@ -77,20 +75,6 @@ pub(super) struct Unmet {
     pub(super) condition: Condition,
     /// The faults that it would activate.
     pub(super) faults: Vec<PlannedFault>,
-}
-
-/// What the cluster must do before a rule with `after`.
-#[derive(Debug)]
-pub(crate) struct RecoveryWait {
-    pub(crate) limit: Duration,
-    /// Whether every node must pass its probe, and no earlier rule may have stalled.
-    pub(crate) is_strict: bool,
-    /// Whether a cluster that has missed the limit gets as long again. The gate may accept that
-    /// failure, which must not keep the next rules from finding another.
-    pub(crate) has_second_chance: bool,
-    pub(crate) full: Option<FullRecovery>,
-    /// Is cancelled at a violation after which no further rule is to begin.
-    pub(crate) has_violation: CancellationToken,
 }
 
 /// What the task of an occurrence reports, by the number of the occurrence.

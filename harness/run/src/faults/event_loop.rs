@@ -8,7 +8,8 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::command::{Command, RecoveryWait};
+use super::chain::Chain;
+use super::command::Command;
 use super::disk_use::DiskUse;
 use super::events::Events;
 use super::injector::FaultInjector;
@@ -29,7 +30,7 @@ impl FaultInjector {
         schedule: Schedule,
         end: Instant,
         postponement: Postponement,
-        recovery: RecoveryWait,
+        chain: Chain,
         steering: &Arc<Steering>,
         stop: &CancellationToken,
     ) {
@@ -42,7 +43,7 @@ impl FaultInjector {
 
         // The scheduler does all the waiting, and sends a command whenever a fault is due.
         let ends_early = schedule.ends_with_last_rule();
-        let scheduler = Scheduler::start(schedule, recovery, &events, steering, &sender);
+        let scheduler = Scheduler::start(schedule, chain, &events, steering, &sender);
         // Without this sender, the channel closes when the last rule has ended.
         let keeps_open = !ends_early;
         let _sender = keeps_open.then_some(sender);

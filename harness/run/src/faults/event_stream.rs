@@ -57,6 +57,11 @@ impl EventStream {
         stream
     }
 
+    /// Counts from when there had been so many.
+    pub(super) fn since(self, counted: u64) -> Self {
+        Self { counted, ..self }
+    }
+
     /// The event.
     pub(super) fn trigger(&self) -> &Trigger {
         &self.trigger

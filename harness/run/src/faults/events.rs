@@ -1,6 +1,7 @@
 //! Observes a run for the conditions and targets of its schedule.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use faultline_spec::workload::fault::Harm;
 use faultline_spec::workload::{Behind, RunProgress, Target, Trigger};
 use faultline_systems::{Membership, System};
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::error::Elapsed;
+use tokio::time::{Instant, timeout_at};
 
 use super::event_stream::EventStream;
 use super::postponement::Postponement;
@@ -140,6 +142,24 @@ impl Events {
                 WaitOutcome::Happened
             }
             Condition::Progress(progress) => self.reach(progress).await,
+        }
+    }
+
+    /// Waits with a timeout that a slow host extends, as it extends the limit of `progress`.
+    pub(super) async fn within_stretched<T>(
+        &self,
+        limit: Duration,
+        wait: impl Future<Output = T>,
+    ) -> Result<T, Elapsed> {
+        let began = Instant::now();
+        let deadline = self.recorder.slow.deadline(limit);
+        let mut wait = pin!(wait);
+        loop {
+            // The deadline may have been extended during the wait, so compare with it again.
+            let ended = timeout_at(began + deadline.length(), &mut wait).await;
+            if ended.is_ok() || began.elapsed() >= deadline.length() {
+                return ended;
+            }
         }
     }
 

@@ -87,8 +87,7 @@ impl Request for Hook {
 /// Runs each hook of the file on these nodes. One may work only on the leader, or only on a
 /// follower, so each has to succeed on one node.
 async fn run_each(operator: &OperatorActions, nodes: &[String]) -> anyhow::Result<Injection> {
-    let hooks =
-        Vec::from_iter(operator.system_file().into_iter().flat_map(|it| it.file().hook_names()));
+    let hooks = operator.system_file().map(|it| it.file().maintenance_hooks()).unwrap_or_default();
     let began = operator.recorder.now();
     let action = format!("{} {}", hooks.join(", "), nodes.join(", "));
     let mut responses = Vec::new();

@@ -60,6 +60,8 @@ pub(crate) struct FaultInjector {
     pub(super) active: Vec<ActiveFault>,
     /// Damage of faults that are being injected or ended, by their ids.
     pub(super) under_way: BTreeMap<String, Damage>,
+    /// The damage of the latest fault that did any.
+    pub(super) last_damage: Damage,
     /// How many terms had had a leader when faults last moved to the leader.
     pub(super) followed: u64,
     /// Operator actions under way.
@@ -183,6 +185,7 @@ impl FaultInjector {
             has_death: false,
             active: Vec::new(),
             under_way: BTreeMap::new(),
+            last_damage: Damage::default(),
             followed: 0,
             operations: Operations { tasks: JoinSet::new(), joins },
             last_join: None,
@@ -312,6 +315,9 @@ impl FaultInjector {
         let start = if due.is_requested { None } else { self.schedule_log.fault_start() };
         // What is being broken is not healthy any more, however long that takes.
         self.under_way.insert(planned.id.clone(), damage.clone());
+        if damage != Damage::default() {
+            self.last_damage = damage.clone();
+        }
         let starting = Starting { due, done, start, late, damage, beyond_budget };
 
         let planned = &starting.due.planned;

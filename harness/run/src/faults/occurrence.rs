@@ -1,33 +1,27 @@
 //! Follows one occurrence of a rule, step by step.
 
 use std::collections::VecDeque;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
-use checker::timeline::baseline::{DEFAULT_LIMIT, EXTRA_WAIT};
 use faultline_base::random::stream;
 use faultline_base::recorder::{Line, WriteCount};
 use faultline_spec::plan::{Condition, Occurrence, PlannedFault, Step};
-use faultline_spec::workload::{Lasts, Served, Target, Trigger, duration_words};
+use faultline_spec::workload::{Assertion, Lasts, Served, Target, Trigger, duration_words};
 use scopeguard::ScopeGuard;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
-use tokio::time::error::Elapsed;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 
-use super::command::{Begun, Command, DueFault, Ending, RecoveryWait, Report, Unmet};
+use super::command::{Begun, Command, DueFault, Ending, Report, Unmet};
 use super::effect::Effect;
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
 use super::members::look_at_list;
-use super::rejoin::Absent;
+use super::proof::Proof;
 use crate::clients::{Rest, Steering};
-
-/// So many acknowledged writes show that a cluster has recovered.
-const RECOVERED: Served = Served { writes: 5, without: None };
 
 /// Resolves when a fault has healed, or fails if it was not active.
 type Heal = oneshot::Receiver<Effect>;
@@ -37,10 +31,10 @@ pub(super) struct OccurrenceTask {
     /// The index of the occurrence in the schedule.
     number: usize,
     /// The number of its rule.
-    rule: usize,
+    pub(super) rule: usize,
     /// How many steps have begun.
     steps_begun: usize,
-    events: Events,
+    pub(super) events: Events,
     steering: Arc<Steering>,
     commands: mpsc::Sender<Command>,
     report: mpsc::UnboundedSender<Report>,
@@ -50,6 +44,8 @@ pub(super) struct OccurrenceTask {
     heals: Vec<Heal>,
     /// The faults from `inject` that are active.
     injected: Vec<PlannedFault>,
+    /// How many terms had had a leader when the last faults began, or the last leader was awaited.
+    terms_seen: u64,
     /// Whether a step has waited in vain for writes, or for a node.
     pub(super) has_stalled: bool,
     /// How long the other nodes took to serve without one, each time that a step waited for that.
@@ -65,35 +61,6 @@ struct Start {
     unmatched: Option<String>,
     /// The events, which may hold a file operation until the faults are injected.
     arrivals: Vec<Arrival>,
-}
-
-/// What a cluster lacks for a recovery: the line that says so, and the node whose probe shows it.
-struct Lack {
-    line: FaultLine,
-    node: Option<String>,
-}
-
-impl Lack {
-    fn of_service() -> Self {
-        let line = FaultLine::default().missed("the healed cluster did not serve in time");
-        Self { line, node: None }
-    }
-
-    fn of_node(absent: Option<Absent>) -> Self {
-        match absent {
-            Some(Absent::Probed { node, response }) => {
-                let missed = format!("{node} did not rejoin in time ({response})");
-                Self { line: FaultLine::default().missed(&missed), node: Some(node) }
-            }
-            Some(Absent::Silent { node }) => Self::slow(&format!("{node} was slow to serve again")),
-            None => Self::slow("a node was slow to get ready"),
-        }
-    }
-
-    /// The cluster serves, but not yet as before.
-    fn slow(what: &str) -> Self {
-        Self { line: FaultLine::default().what(what), node: None }
-    }
 }
 
 impl OccurrenceTask {
@@ -116,6 +83,7 @@ impl OccurrenceTask {
             ends: JoinSet::new(),
             heals: Vec::new(),
             injected: Vec::new(),
+            terms_seen: 0,
             has_stalled: false,
             failovers: Vec::new(),
         }
@@ -156,98 +124,19 @@ impl OccurrenceTask {
     pub(super) async fn await_turn(
         &self,
         occurrence: &Occurrence,
-        wait: &RecoveryWait,
+        proof: &Proof,
     ) -> Option<Duration> {
         let began = Instant::now();
-        if !occurrence.after_start && !self.may_go_on(wait).await {
+        if !occurrence.after_start && !proof.has_recovered(&self.events, self.rule).await {
             return None;
         }
-        if wait.full.is_some() && !occurrence.after_start {
+        if proof.full.is_some() && !occurrence.after_start {
             // The fault will report a node that still does not write.
-            let _ = timeout(wait.limit, self.events.targets_write(occurrence)).await;
+            let _ = timeout(proof.limit, self.events.targets_write(occurrence)).await;
         }
         look_at_list(&self.events.system, &self.events.membership).await;
         // After a change of members that was given up, nobody knows which faults leave a majority.
         (!self.events.membership.has_given_up()).then(|| began.elapsed())
-    }
-
-    async fn may_go_on(&self, wait: &RecoveryWait) -> bool {
-        self.has_recovered(wait, self.recovery(wait)).await
-            || wait.has_second_chance && self.has_recovered(wait, self.recovery(wait)).await
-    }
-
-    /// After the last turn of a gate, no further rule would notice a node that does not return.
-    pub(super) async fn end_turn(&self, wait: &RecoveryWait, is_last: bool) {
-        if is_last && wait.full.as_ref().is_some_and(|full| full.follows_last_rule) {
-            self.has_recovered(wait, self.service(wait)).await;
-        }
-    }
-
-    /// Waits for a recovery, and records it if that does not come.
-    async fn has_recovered(
-        &self,
-        wait: &RecoveryWait,
-        recovery: impl Future<Output = Result<(), Lack>>,
-    ) -> bool {
-        let began = Instant::now();
-        let result = tokio::select! {
-            biased; // A simulation has to repeat itself.
-            () = self.has_failed(wait) => None,
-            result = recovery => Some(result),
-        };
-        let Some(Err(Lack { line, node })) = result else { return result.is_some() };
-        let line = line.waited_ns(began.elapsed()).rule(self.rule as u64);
-        self.events.recorder.record(Line { node, ..Line::note(Note::NoRecovery, line) });
-        false
-    }
-
-    /// Resolves when a violation makes a wait for a recovery pointless. A system that fails without
-    /// any fault still gets its first one, if it serves in the usual time.
-    async fn has_failed(&self, wait: &RecoveryWait) {
-        let is_first = self.events.recorder.first_fault().is_none();
-        wait.has_violation.cancelled().await;
-        if is_first {
-            tokio::time::sleep(Duration::from_nanos(DEFAULT_LIMIT)).await;
-        }
-    }
-
-    /// Waits until the cluster has recovered, or says what it lacks.
-    async fn recovery(&self, wait: &RecoveryWait) -> Result<(), Lack> {
-        let end = Instant::now() + wait.limit + Duration::from_nanos(EXTRA_WAIT);
-        self.service(wait).await?;
-        let Some(full) = &wait.full else { return Ok(()) };
-        let is_back = timeout_at(end, full.await_baseline()).await;
-        is_back.map_err(|_| Lack::slow("the healed cluster was slow to reach its baseline"))?;
-
-        let agree = full.replicas_agree().await;
-        if !agree {
-            return Err(Lack::slow("the replicas were slow to agree"));
-        }
-        Ok(())
-    }
-
-    /// Waits until the cluster accepts writes, and for a full recovery until all nodes are back.
-    async fn service(&self, wait: &RecoveryWait) -> Result<(), Lack> {
-        let events = &self.events;
-        let began = Instant::now();
-        let end = began + wait.limit;
-        let serves = async {
-            events.started(&Target::All, 0).await;
-            if wait.is_strict {
-                events.ready(&Target::All, 0).await;
-            }
-            events.wait(&Condition::Event(Trigger::Served(RECOVERED)), 0).await
-        };
-        timeout_at(end, serves).await.map_err(|_| Lack::of_service())?;
-
-        // A node cannot return while another rule keeps it away.
-        let full = wait.full.as_ref().filter(|_| !events.recorder.has_active_fault());
-        let Some(full) = full else { return Ok(()) };
-        let mut absent = None;
-        let rejoined = timeout_at(end, events.rejoined(&full.proof, &mut absent)).await;
-        rejoined.map_err(|_| Lack::of_node(absent))?;
-        self.record(Note::Rejoined, FaultLine::default().waited_ns(began.elapsed()));
-        Ok(())
     }
 
     /// Runs the steps once for each round. A rule with `on` begins a round at each event.
@@ -295,6 +184,7 @@ impl OccurrenceTask {
     async fn round(&mut self, mut steps: VecDeque<Step>, mut start: Start, required: bool) {
         let round_seed = steps.iter().flat_map(|step| &step.faults).map(|fault| fault.seed).next();
         let mut watched = None;
+        self.terms_seen = self.events.leaders();
         while let Some(step) = steps.front() {
             let mut begun = self.await_start(&steps, watched.take(), &mut start, required).await;
             if begun.is_ok() {
@@ -346,10 +236,13 @@ impl OccurrenceTask {
         start.waits_for.get_or_insert_with(|| condition.clone());
         let outcome = match condition {
             Condition::Event(trigger) => {
-                let new = || EventStream::new(self.events.clone(), trigger.clone(), seed(step));
-                let arrival = self.arrival(watched.unwrap_or_else(new), step);
+                let stream = watched.unwrap_or_else(|| self.new_stream(trigger, step));
+                let arrival = self.arrival(stream, step);
                 let (arrival, failover) = tokio::join!(arrival, self.failover(trigger, step));
                 self.failovers.extend(failover);
+                if let Trigger::Leader(_) = trigger {
+                    self.terms_seen = self.events.leaders();
+                }
                 self.has_stalled |=
                     arrival.is_err() && matches!(trigger, Trigger::Served(_) | Trigger::Ready(_));
                 arrival.map(|arrival| start.arrivals.push(arrival))
@@ -361,6 +254,17 @@ impl OccurrenceTask {
         };
         let _ = self.report.send(Report::GoesOn(self.number));
         outcome
+    }
+
+    /// A guarantee must not fail because the election after its fault was quicker than its steps.
+    fn new_stream(&self, trigger: &Trigger, step: &Step) -> EventStream {
+        let stream = EventStream::new(self.events.clone(), trigger.clone(), seed(step));
+        match trigger {
+            Trigger::Leader(_) if step.assertion != Assertion::None => {
+                stream.since(self.terms_seen)
+            }
+            _ => stream,
+        }
     }
 
     /// If a step waits for writes without some node, returns how long the first of them takes.
@@ -389,16 +293,23 @@ impl OccurrenceTask {
         };
         let Some(limit) = step.within else { return next.await };
         let began = Instant::now();
-        let line = || FaultLine::default().event(&event).waited_ns(began.elapsed());
+        let mut common = FaultLine::default().event(&event);
+        if step.assertion == Assertion::WithOwnLimit {
+            common = common.own_limit_ns(limit);
+        }
+        let line = || common.clone().waited_ns(began.elapsed());
         // The task is dropped when the faults end, and an outage may be in progress then.
         let cut_short = scopeguard::guard((), |()| {
             let missed =
                 format!("was still waiting for {} when the faults ended", event.describe());
             self.record(Note::Waited, line().missed(&missed).cut_short(true));
         });
-        let arrival = match event {
-            Trigger::Served(_) | Trigger::Ready(_) => self.within_stretched(limit, next).await,
-            _ => timeout(limit, next).await,
+        let is_for_system = step.assertion != Assertion::None
+            || matches!(event, Trigger::Served(_) | Trigger::Ready(_));
+        let arrival = if is_for_system {
+            self.events.within_stretched(limit, next).await
+        } else {
+            timeout(limit, next).await
         };
         ScopeGuard::into_inner(cut_short); // The wait has ended, so disarm the guard.
 
@@ -411,24 +322,6 @@ impl OccurrenceTask {
         };
         self.record(Note::Waited, line);
         arrival
-    }
-
-    /// Waits with a timeout that a slow host extends, as it extends the limit of `progress`.
-    async fn within_stretched<T>(
-        &self,
-        limit: Duration,
-        wait: impl Future<Output = T>,
-    ) -> Result<T, Elapsed> {
-        let began = Instant::now();
-        let deadline = self.events.recorder.slow.deadline(limit);
-        let mut wait = pin!(wait);
-        loop {
-            // The deadline may have been extended during the wait, so compare with it again.
-            let ended = timeout_at(began + deadline.length(), &mut wait).await;
-            if ended.is_ok() || began.elapsed() >= deadline.length() {
-                return ended;
-            }
-        }
     }
 
     /// Names the nodes of a step. The leader comes first, because `any` could take its node.
@@ -462,6 +355,9 @@ impl OccurrenceTask {
             return self.heal(target).await;
         }
 
+        if !step.faults.is_empty() {
+            self.terms_seen = self.events.leaders();
+        }
         let Some(activations) = self.inject(&step, &start, begin).await else { return };
         self.steps_begun += 1;
         let injected = async move {

@@ -20,7 +20,7 @@ const PROBE_PAUSE: Duration = Duration::from_millis(200);
 
 /// What a node that is back must show.
 #[derive(Debug)]
-pub(crate) enum Proof {
+pub(crate) enum Return {
     /// It passes the probe `rejoined` of its system file.
     Probe,
     /// It serves again, if it has served what needs no leader.
@@ -43,18 +43,18 @@ pub(super) enum Absent {
 
 impl Events {
     /// Waits until all nodes are back. `absent` has the one that it waits for meanwhile.
-    pub(super) async fn rejoined(&self, proof: &Proof, absent: &mut Option<Absent>) {
+    pub(super) async fn rejoined(&self, sign: &Return, absent: &mut Option<Absent>) {
         let since = self.recorder.now();
         self.ready(&Target::All, 0).await;
         for node in self.nodes(&Target::All, 0) {
-            match proof {
-                Proof::Probe => {
+            match sign {
+                Return::Probe => {
                     while let Err(response) = self.system.has_rejoined(&node).await {
                         *absent = Some(Absent::Probed { node: node.clone(), response });
                         sleep(PROBE_PAUSE).await;
                     }
                 }
-                Proof::Service(leaders)
+                Return::Service(leaders)
                     if !self.recorder.owed_kinds(&node, *leaders).is_empty() =>
                 {
                     *absent = Some(Absent::Silent { node: node.clone() });
@@ -62,7 +62,7 @@ impl Events {
                         sleep(PAUSE).await;
                     }
                 }
-                Proof::Service(_) | Proof::Readiness => {}
+                Return::Service(_) | Return::Readiness => {}
             }
         }
     }
@@ -73,14 +73,16 @@ impl Events {
         if self.system.system_file().is_none() {
             return;
         }
-        let sightings = self.watch_targets(occurrence);
-        while !sightings.iter().all(|sighting| sighting.has_happened()) {
-            sleep(PAUSE).await;
+        for sightings in self.watch_targets(occurrence) {
+            while !sightings.iter().any(|sighting| sighting.has_happened()) {
+                sleep(PAUSE).await;
+            }
         }
     }
 
-    fn watch_targets(&self, occurrence: &Occurrence) -> Vec<Arc<Sighting>> {
-        let mut sightings = Vec::new();
+    /// Returns groups of nodes, in each of which one must write for the faults to have an effect.
+    fn watch_targets(&self, occurrence: &Occurrence) -> Vec<Vec<Arc<Sighting>>> {
+        let mut groups = Vec::new();
         for step in occurrence.rounds.iter().flatten() {
             for planned in &step.faults {
                 let Fault::Disk(disk) = &planned.fault else { continue };
@@ -95,9 +97,11 @@ impl Events {
                 let layout = self.membership.layout();
                 nodes.retain(|node| layout.votes(node));
                 let calls = nodes.iter().filter_map(|node| self.file_calls.get(node));
-                sightings.extend(calls.map(|calls| calls.watch_for(disk.on)));
+                let sightings = Vec::from_iter(calls.map(|calls| calls.watch_for(disk.on)));
+                let size = if disk.error.is_some() { sightings.len().max(1) } else { 1 };
+                groups.extend(sightings.chunks(size).map(<[_]>::to_vec));
             }
         }
-        sightings
+        groups
     }
 }

@@ -1,4 +1,5 @@
-//! The second source of faults beside the scheduler: commands that request them.
+//! The second source of faults beside the scheduler: commands that request them, and the steps that
+//! every guarantee has.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -56,21 +57,24 @@ impl Inbox {
 pub(crate) struct Requests {
     sender: watch::Receiver<Option<mpsc::UnboundedSender<Command>>>,
     active: watch::Receiver<Vec<FaultSummary>>,
-    events: Events,
+    pub(super) events: Events,
     starting: StartingNodes,
     seed: u64,
-    /// How many faults were requested. Their ids are `r1`, `r2` and so on.
+    /// The ids of its faults are this letter and a number, as in `r1`.
+    letter: char,
+    /// How many faults were requested.
     count: AtomicU64,
 }
 
 impl FaultInjector {
-    pub(crate) fn requests(&self, seed: u64) -> Requests {
+    pub(crate) fn requests(&self, letter: char, seed: u64) -> Requests {
         Requests {
             sender: self.inbox.sender.subscribe(),
             active: self.actions(),
             events: Events::new(&self.system, self.running.subscribe(), self.lost.subscribe()),
             starting: self.system.cluster.starting().clone(),
             seed,
+            letter,
             count: AtomicU64::new(0),
         }
     }
@@ -90,7 +94,7 @@ impl Requests {
 
     /// Whether a requested fault has this id, which no scheduled one can have.
     pub(crate) fn has_issued(&self, id: &str) -> bool {
-        let number = id.strip_prefix('r').and_then(|number| number.parse().ok());
+        let number = id.strip_prefix(self.letter).and_then(|number| number.parse().ok());
         number.is_some_and(|number| (1..=self.count.load(Ordering::Relaxed)).contains(&number))
     }
 
@@ -100,7 +104,7 @@ impl Requests {
         fault: Fault,
         is_optional: bool,
     ) -> Option<Result<FaultSummary, String>> {
-        let id = format!("r{}", self.count.fetch_add(1, Ordering::Relaxed) + 1);
+        let id = format!("{}{}", self.letter, self.count.fetch_add(1, Ordering::Relaxed) + 1);
         let seed = stream(self.seed, &id).next_u64();
         let rule = RuleOccurrence::default();
         let planned = PlannedFault { id: id.clone(), fault, seed, rule };

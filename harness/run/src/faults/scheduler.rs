@@ -10,8 +10,8 @@ use faultline_spec::plan::{PlannedFault, Schedule};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use super::chain;
-use super::command::{Command, RecoveryWait, Remainder, Report};
+use super::chain::{self, Chain};
+use super::command::{Command, Remainder, Report};
 use super::events::Events;
 use super::occurrence::OccurrenceTask;
 use crate::clients::Steering;
@@ -31,7 +31,7 @@ impl Scheduler {
     /// Begins to follow a schedule. `commands` is closed when all rules have ended.
     pub(super) fn start(
         schedule: Schedule,
-        recovery: RecoveryWait,
+        around_turns: Chain,
         events: &Events,
         steering: &Arc<Steering>,
         commands: &mpsc::Sender<Command>,
@@ -72,7 +72,7 @@ impl Scheduler {
         }
 
         if !chain.is_empty() {
-            tasks.spawn(chain::follow(chain, recovery));
+            tasks.spawn(chain::follow(chain, around_turns));
         }
         Self { tasks, reports, chained, timed }
     }

@@ -237,6 +237,15 @@ impl Observer {
         self.bulletin.poll_requested.notify_waiters();
     }
 
+    /// Asks all nodes at once, and waits until these have responded, or for the limit.
+    pub(crate) async fn refresh(&self, nodes: &[String], limit: Duration) {
+        let since = self.recorder.now();
+        self.poll_now();
+        let is_fresh = |board: &Board, node| board.get(node).is_some_and(|it| it.asked >= since);
+        let are_fresh = |board: &Board| nodes.iter().all(|it| is_fresh(board, it)).then_some(());
+        self.bulletin.find(limit, are_fresh).await;
+    }
+
     /// Returns the nodes that are candidates according to their latest status.
     pub(crate) fn candidates(&self) -> Vec<String> {
         candidates(&self.bulletin.board())

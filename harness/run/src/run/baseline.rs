@@ -44,6 +44,9 @@ impl TestBed {
             stop.run_until_cancelled(self.has_violation.run_until_cancelled(watch)).await;
         }
 
+        if self.has_missed_rate_between_rules(workload) {
+            return;
+        }
         let deadline = self.recorder.slow.deadline(recovery_wait(workload));
         while !stop.is_cancelled() {
             if let Some(throughput) = self.throughput(workload, &deadline) {
@@ -52,6 +55,20 @@ impl TestBed {
             }
             self.injector.while_alive(sleep(PAUSE)).await;
         }
+    }
+
+    /// Whether a rule has waited for the earlier rate in vain, which the check will report.
+    fn has_missed_rate_between_rules(&self, workload: &Workload) -> bool {
+        let expect = &workload.expect;
+        let limits = Limits { recovery: recovery_limit(workload), has_deadline_passed: false };
+        // The other two keys need the result of the last wait.
+        expect.recovers_between_rules
+            && expect.recovers_to.is_none()
+            && expect.stall_limit.is_none()
+            && self.recorder.compared(|it| {
+                let tracker = &it.of_incidents;
+                tracker.earlier().iter().chain(tracker.current()).any(|it| has_missed(it, &limits))
+            })
     }
 
     fn has_ended_with_last_rule(&self, workload: &Workload) -> bool {

@@ -1,6 +1,9 @@
 //! What happens between the rules with `after`, which follow each other on one cluster.
 
-use faultline_spec::workload::Workload;
+use std::sync::Arc;
+
+use faultline_spec::workload::{Fault, Pause, Progress, Routing, Target, Workload};
+use faultline_systems::load::problem_with;
 use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -8,32 +11,53 @@ use tokio_util::task::AbortOnDropHandle;
 use super::limits::{FINAL_READS_LIMIT, RECOVERY_LIMIT, recovery_wait};
 use super::readiness::leaders;
 use super::test_bed::TestBed;
-use crate::faults::{FullRecovery, Proof, RecoveryWait};
+use crate::faults::{Chain, FullRecovery, Opening, Proof, Requests, Return};
 
 impl TestBed {
-    /// Returns how a rule with `after` waits for the cluster to recover.
-    pub(super) fn wait_between_rules(&self, workload: &Workload) -> RecoveryWait {
+    /// Returns what happens around the rules with `after`. A guarantee injects its own further
+    /// faults through `requests`.
+    pub(super) fn chain(&self, workload: &Workload, requests: &Arc<Requests>) -> Chain {
+        let opening = (!workload.guarantees.is_empty()).then(|| Opening {
+            workload: workload.clone(),
+            clients: self.clients.clone(),
+            requests: requests.clone(),
+        });
+        Chain { proof: self.proof(workload), opening, has_recovered: CancellationToken::new() }
+    }
+
+    fn proof(&self, workload: &Workload) -> Proof {
         // The commands of a suite cannot be paused.
         let file = if self.suite.is_some() { None } else { SystemFile::of(&workload.system) };
         let replicas = self.names.iter().filter(|node| file.is_some_and(|it| it.has_digest(node)));
-        let full = if workload.expect.recovers_between_rules {
-            Some(FullRecovery {
-                recorder: self.recorder.clone(),
-                system: self.system.clone(),
-                steering: self.clients.steering.clone(),
-                membership: self.membership.clone(),
-                replicas: replicas.cloned().collect(),
-                proof: proof_of_return(workload),
-                follows_last_rule: !workload.guarantees.is_empty(),
-            })
-        } else {
-            None
-        };
-        let is_strict = workload.expect.stall_limit.is_some();
-        let has_violation = self.has_violation.clone();
-        let has_second_chance = workload.has_known_failure();
-        let limit = recovery_wait(workload);
-        RecoveryWait { limit, is_strict, has_second_chance, full, has_violation }
+        let full = workload.expect.recovers_between_rules.then(|| FullRecovery {
+            steering: self.clients.steering.clone(),
+            replicas: replicas.cloned().collect(),
+            of_node: sign_of_return(workload),
+            has_given_up_rate: false.into(),
+        });
+        Proof {
+            limit: recovery_wait(workload),
+            is_strict: workload.expect.stall_limit.is_some(),
+            has_second_chance: workload.has_known_failure(),
+            full,
+            has_violation: self.has_violation.clone(),
+        }
+    }
+
+    /// Whether a guarantee ends with a test of each follower.
+    pub(super) fn needs_followers(&self, workload: &Workload) -> bool {
+        // Where no node leads, only a guarantee for clusters says that a minority can be spared.
+        let has_followers = self.system.has_leaders() && !self.system.is_sharded();
+        let spares_minority =
+            has_followers || workload.chosen_guarantees().any(|it| it.min_nodes >= 3);
+        let pause = Fault::Pause(Pause { node: Target::Any, process: None });
+        // So few clients may all stay at the paused nodes.
+        let minority = (workload.system.nodes - 1) / 2;
+        let has_writer = workload.routing() != Routing::Pinned || workload.clients.count > minority;
+        spares_minority
+            && has_writer
+            && workload.expect.progress != Progress::Off
+            && problem_with(workload, &pause).is_none()
     }
 
     /// Ends the faults soon after the run has failed for certain, until the task is dropped. A full
@@ -79,10 +103,10 @@ impl TestBed {
     }
 }
 
-fn proof_of_return(workload: &Workload) -> Proof {
+fn sign_of_return(workload: &Workload) -> Return {
     match SystemFile::of(&workload.system) {
-        Some(file) if file.tells_rejoin() => Proof::Probe,
-        Some(_) => Proof::Service(leaders(workload)),
-        None => Proof::Readiness,
+        Some(file) if file.tells_rejoin() => Return::Probe,
+        Some(_) => Return::Service(leaders(workload)),
+        None => Return::Readiness,
     }
 }

@@ -220,6 +220,7 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         routed: is_routed(workload),
         recovers_to: recovers_to.map(|fraction| fraction.0),
         is_gate: !workload.guarantees.is_empty(),
+        old_data: workload.old_data(),
         allowed_warnings,
         client: client_kind(workload),
     }

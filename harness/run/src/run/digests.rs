@@ -54,7 +54,10 @@ impl TestBed {
         }
 
         // The limits begin only now, so that a replica that stands still does so for all of them.
-        let deadline = self.recorder.slow.deadline(catch_up_limit(workload));
+        // Replicas that have stopped the rules have had a part of their time.
+        let time_left =
+            catch_up_limit(workload).saturating_sub(self.clients.steering.time_paused());
+        let deadline = self.recorder.slow.deadline(time_left);
         let mut stall = workload.expect.stall_limit.map(|limit| self.recorder.slow.deadline(limit));
         let has_short_stall_limit = workload.expect.stall_limit < Some(catch_up_limit(workload));
 

@@ -43,12 +43,21 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + 2 * (recovery + Duration::from_nanos(EXTRA_WAIT))
         + final_requests_limit(workload)
         + WATCH
+        + guarantee_allowance(workload)
         + retrying
         + 2 * final_reads_limit(workload)
         + unreadable_key_wait(workload)
         + draining
         + suite::time_limit(workload)
         + SLACK
+}
+
+/// A guarantee needs each follower, and reads its old data back.
+fn guarantee_allowance(workload: &Workload) -> Duration {
+    if workload.guarantees.is_empty() {
+        return Duration::ZERO;
+    }
+    (workload.system.nodes + 1) * 4 * workload.wait_for_writes() + recovery_limit(workload)
 }
 
 /// Timed faults wait for the first write, and then count from it.

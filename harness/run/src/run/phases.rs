@@ -1,6 +1,7 @@
 //! The phases of a run after its nodes have started, in their order.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -23,8 +24,8 @@ use super::Options;
 use super::catch_up::CatchUp;
 use super::description::{demands, required_successes};
 use super::limits::{
-    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, longest_postponement,
-    recovery_limit, recovery_wait, settle_limit, unreadable_key_wait,
+    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, clients_choose_nodes, final_reads_limit,
+    longest_postponement, recovery_limit, recovery_wait, settle_limit, unreadable_key_wait,
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
@@ -158,14 +159,20 @@ impl TestBed {
         let end = Instant::now()
             + workload.duration
             + schedule.postponed.min(longest_postponement(workload));
-        let recovery = self.wait_between_rules(workload);
+        let requests = Arc::new(self.injector.requests('g', seed));
+        let chain = self.chain(workload, &requests);
+        let has_recovered = chain.has_recovered.clone();
         let _failure_watch = self.end_after_failure(workload, &faults_end);
         let catch_up = self.start_catch_up(workload, &schedule, interrupt);
         let _digest_samples = self.sample_digests(workload);
 
         // The run spends its duration here.
         let steering = &self.clients.steering;
-        self.injector.run(schedule, end, postponement, recovery, steering, &faults_end).await;
+        self.injector.run(schedule, end, postponement, chain, steering, &faults_end).await;
+        if has_recovered.is_cancelled() && self.needs_followers(workload) {
+            let limit = workload.wait_for_writes();
+            self.injector.need_each_follower(&requests, limit, &faults_end).await;
+        }
         self.await_requesters(workload, interrupt).await;
         Driving { clients, stop, catch_up, _digest_samples }
     }
@@ -394,6 +401,16 @@ impl TestBed {
         if !left.is_empty() && !stop.is_cancelled() {
             self.recorder.record_problem(&not_drained(workload, &left));
         }
+
+        let mut nodes = self.serving_nodes(workload);
+        if clients_choose_nodes(workload) {
+            nodes.truncate(1);
+        }
+        let recover = recovery_limit(workload);
+        // Only reads that still fail after that time show that a key has not recovered.
+        let limit = recover + FINAL_READS_LIMIT;
+        let old_data = self.clients.read_old_data(workload, &nodes, limit, recover, stop);
+        self.injector.noting_deaths(old_data).await;
     }
 
     /// Reads every object on all nodes that no fault touches. The check `final-reads` requires a

@@ -24,6 +24,8 @@ const PROBE_LIMIT: Duration = Duration::from_secs(10);
 /// After so long without a request to a node, its clients have turned to other nodes.
 const IDLE_MAX: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(20);
+/// The pause between two probes of a node that has not rejoined.
+const PROBE_PAUSE: Duration = Duration::from_millis(200);
 
 impl TestBed {
     /// Lets the clients go on until every node that they ask serves as it should. A process that
@@ -69,7 +71,7 @@ impl TestBed {
 
     /// Lists the running nodes that clients use, the likeliest to serve first. One that a permanent
     /// fault touches owes nothing itself, but it may be the only one that serves.
-    fn serving_nodes(&self, workload: &Workload) -> Vec<ServingNode> {
+    pub(super) fn serving_nodes(&self, workload: &Workload) -> Vec<ServingNode> {
         let cluster = self.injector.cluster();
         let expected = self.injector.expected_nodes();
         let mut names = cluster.running();
@@ -131,8 +133,30 @@ impl TestBed {
         if readiness.is_err() {
             return Some(readiness);
         }
-        let is_stable = self.injector.await_stable(node).await;
-        is_stable.then_some(readiness)
+        if !self.injector.await_stable(node).await {
+            return None;
+        }
+        self.wait_until_rejoined(node, deadline, limit).await
+    }
+
+    /// A node that forwards its requests serves, although it may have no copy of the data.
+    async fn wait_until_rejoined(
+        &mut self,
+        node: &str,
+        deadline: Instant,
+        limit: Duration,
+    ) -> Option<Result<(), String>> {
+        // The probe may demand a whole cluster.
+        while self.is_whole()
+            && let Err(response) = self.system.has_rejoined(node).await
+        {
+            if Instant::now() >= deadline {
+                let limit = duration_words(limit);
+                return Some(Err(format!("had not rejoined {limit} after the heal ({response})")));
+            }
+            self.injector.until_death(tokio::time::sleep(PROBE_PAUSE)).await?;
+        }
+        Some(Ok(()))
     }
 
     /// Like [`Self::wait_until_stable`], without checking that a restarted node keeps running.

@@ -38,7 +38,7 @@ impl TestBed {
         });
         let handler = Handler {
             workload: workload.clone(),
-            requests: self.injector.requests(seed),
+            requests: self.injector.requests('r', seed),
             system: self.system.clone(),
             observer: self.observer.clone(),
             leader_address: self.leader_address.clone(),

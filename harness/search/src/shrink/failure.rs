@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use checker::analysis::Judgement;
+use checker::report::CheckReport;
+use checker::run_checks::durability;
 
 use super::case::Case;
 use super::reproduction::as_recorded;
@@ -48,7 +50,10 @@ pub fn wanted(
         return Ok([outage].into());
     }
     let known = run_verdict.fingerprints();
-    let first = run_verdict.first_fingerprint();
+    // Only the run of a guarantee has old data. Any run can show the wrong read of a lost write.
+    let of_any_run = run_verdict.checks.iter().filter(|check| check.name != durability::NAME);
+    let first = of_any_run.flat_map(CheckReport::fingerprints).next();
+    let first = first.or_else(|| run_verdict.first_fingerprint());
     let first = first.ok_or("the run has no violation to reproduce")?;
     let begin = named.unwrap_or(&first);
     let wanted: BTreeSet<_> = known

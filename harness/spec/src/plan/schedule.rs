@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::storm::InStorm;
 use crate::workload::{
-    Choice, Fault, FaultRule, Lasts, PowerLoss, RuleStep, RunProgress, Target, Trigger, Weighted,
-    When, Workload,
+    Assertion, Choice, Fault, FaultRule, Lasts, PowerLoss, RuleStep, RunProgress, Target, Trigger,
+    Weighted, When, Workload,
 };
 
 /// All faults of a run.
@@ -37,6 +37,8 @@ pub struct Occurrence {
     pub after_start: bool,
     /// The storm of which it is a part.
     pub storm: Option<InStorm>,
+    /// The failover that its times are written for. Without one, they are fixed.
+    pub failover: Option<Duration>,
     /// For a rule with `per_node`: the first of the rules that are repeated together, and how often
     /// they were played before.
     pub lap: Option<(usize, usize)>,
@@ -56,6 +58,7 @@ pub struct Step {
     pub waits_for: Option<Condition>,
     /// How long to wait for that, and for the nodes to name. Then the round ends.
     pub within: Option<Duration>,
+    pub assertion: Assertion,
     /// The nodes that get a name for the rest of the round.
     pub names: BTreeMap<String, Target>,
     /// The target whose faults end.
@@ -109,12 +112,13 @@ impl Schedule {
         for (place, rule) in workload.faults.iter().enumerate() {
             let mut random = stream(seed, &format!("faults {place}"));
             let storm = InStorm::of(workload, place);
+            let failover = workload.guarantee_of(rule).and_then(|guarantee| guarantee.failover);
             let first = first_of_lap(&workload.faults[..=place]);
             for (count, occurrence) in
                 (0..).zip(occurrences_of(rule, workload.duration, &mut random))
             {
                 let lap = first.map(|first| (first, count));
-                occurrences.push(Occurrence { storm: storm.clone(), lap, ..occurrence });
+                occurrences.push(Occurrence { storm: storm.clone(), failover, lap, ..occurrence });
             }
         }
 
@@ -243,6 +247,7 @@ fn planned(step: &RuleStep, rule: RuleOccurrence, random: &mut Random) -> Step {
         faults: faults.map(planned).collect(),
         waits_for: step.on.clone().map(Condition::Event),
         within: step.within,
+        assertion: step.assertion,
         names: step.names.clone(),
         heal: step.heal.clone(),
         lasts: step.lasts,

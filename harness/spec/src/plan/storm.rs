@@ -1,4 +1,4 @@
-//! Fits a storm to the system under test.
+//! Fits a storm, and the other rules of its guarantee, to the system under test.
 //!
 //! For example, a storm deposes the leader every 2 s, and is written for a failover of 1 s. A
 //! system that needs 3 s would never have a leader. So its faults last three times as long, and
@@ -12,7 +12,7 @@ use crate::workload::{FaultRule, Lasts, When, Workload};
 
 /// Even in the slowest storm, each rule fires so often.
 const OCCURRENCES_MIN: usize = 2;
-/// How many times longer a storm may get for that, so that the run ends within its limit.
+/// How many times longer a storm or a rule may get, so that the run ends within its limit.
 const GROWTH_MAX: u32 = 10;
 
 /// The place of an occurrence in a storm.
@@ -22,8 +22,6 @@ pub struct InStorm {
     pub first_rule: usize,
     /// The part of the storm in which the rule of the occurrence fires.
     pub window: Range<Duration>,
-    /// The failover that the storm is written for. Without one, it keeps its times.
-    failover: Option<Duration>,
     /// The largest slowdown that fits into its length.
     slowdown_max: u32,
     /// How many times longer it may get. A `duration` of its guarantee is kept.
@@ -39,7 +37,6 @@ impl InStorm {
         Some(Self {
             first_rule: rules[0].number,
             window: workload.faults[place].window(workload.duration),
-            failover: guarantee.and_then(|guarantee| guarantee.failover),
             slowdown_max: (rarest / OCCURRENCES_MIN).max(1) as u32,
             growth_max: if guarantee.is_some_and(|it| it.duration.is_none()) {
                 GROWTH_MAX
@@ -48,8 +45,10 @@ impl InStorm {
             },
         })
     }
+}
 
-    /// Returns how many times slower the storm is for a system that has shown these failovers. It
+impl Occurrence {
+    /// Returns how many times slower it is played for a system that has shown these failovers. It
     /// takes their median, because one may have been unlucky.
     pub fn slowdown(&self, failovers: &[Duration]) -> u32 {
         let mut failovers = failovers.to_vec();
@@ -58,18 +57,20 @@ impl InStorm {
         else {
             return 1;
         };
-        (median.div_duration_f64(written).round() as u32)
-            .clamp(1, self.slowdown_max * self.growth_max)
+        let most = match &self.storm {
+            Some(storm) => storm.slowdown_max * storm.growth_max,
+            None => GROWTH_MAX,
+        };
+        (median.div_duration_f64(written).round() as u32).clamp(1, most)
     }
-}
 
-impl Occurrence {
-    /// Stretches the times of an occurrence in a storm. It may then lie beyond its window.
+    /// Stretches its times. In a storm, it may then lie beyond its window.
     pub fn slow_down(&mut self, factor: u32) {
-        let Some(InStorm { window, slowdown_max, .. }) = &mut self.storm else { return };
-        let growth = factor.div_ceil(*slowdown_max);
-        self.at = window.start * growth + (self.at - window.start) * factor;
-        *window = window.start * growth..window.end * growth;
+        if let Some(InStorm { window, slowdown_max, .. }) = &mut self.storm {
+            let growth = factor.div_ceil(*slowdown_max);
+            self.at = window.start * growth + (self.at - window.start) * factor;
+            *window = window.start * growth..window.end * growth;
+        }
         for step in self.rounds.iter_mut().flatten() {
             if let Lasts::For(duration) = &mut step.lasts {
                 *duration *= factor;
@@ -117,7 +118,7 @@ mod tests {
         let second = Duration::from_secs(1);
         for seed in 0..50 {
             let mut occurrences = Schedule::new(&with_faults(RULES), seed).occurrences;
-            let storm = InStorm { failover: Some(second), ..occurrences[1].storm.clone().unwrap() };
+            let storm = Occurrence { failover: Some(second), ..occurrences[1].clone() };
             assert_eq!(storm.slowdown(&[second / 10]), 1);
             assert_eq!(storm.slowdown(&[second, second * 60, second * 2]), 2);
 

@@ -11,6 +11,7 @@ use serde::{Deserialize, Deserializer};
 use super::expect::Progress;
 use super::rule::{FaultRule, RawRule};
 use super::shape::Workload;
+use super::step::Assertion;
 use super::syntax::WorkloadSyntax;
 use super::trigger::Trigger;
 use super::units;
@@ -46,13 +47,13 @@ pub struct Guarantee {
     /// How long its storm lasts; by default as its rules say.
     #[serde(default, with = "units::SomeDurationText")]
     pub duration: Option<Duration>,
-    /// The failover time that its storm is written for. A slower system gets slower faults.
-    /// Without the key, the times of the storm are fixed.
+    /// The failover time that its rules are written for. Once a step has waited for writes
+    /// `without` a node, a slower system gets slower rules. Without the key, their times are fixed.
     #[serde(default, with = "units::SomeDurationText")]
     pub failover: Option<Duration>,
-    /// The rules that test it, each with `after: recovery`. A step with `on` waits 5s longer than
-    /// `expect.progress`, or for a node as long as `expect.recovers_within`. Without those, it
-    /// waits 45s.
+    /// The rules that test it, each with `after: recovery`. A step with `on` and without `within`
+    /// waits 5s longer than `expect.progress`, or for a node as long as `expect.recovers_within`.
+    /// Without those, it waits 45s.
     #[serde(default)]
     #[schemars(with = "Vec<RawRule>")]
     pub faults: Vec<FaultRule>,
@@ -162,20 +163,30 @@ impl Workload {
         }
     }
 
-    /// Gives the limits of the gate to the steps of guarantees that wait for the system, unless
-    /// they have their own.
-    pub fn limit_waits(&mut self) {
-        let for_writes = match self.expect.progress {
+    /// Returns how long a guarantee waits for writes.
+    pub fn wait_for_writes(&self) -> Duration {
+        match self.expect.progress {
             Progress::On { within: Some(limit), .. } => limit + MARGIN,
             Progress::On { within: None, .. } | Progress::Off => DEFAULT_WAIT,
-        };
+        }
+    }
+
+    /// Marks the waits of guarantees that are assertions, and gives the limits of the gate to all
+    /// that have none of their own.
+    pub fn limit_waits(&mut self) {
+        let for_writes = self.wait_for_writes();
         let for_nodes = self.expect.recovers_within.unwrap_or(DEFAULT_WAIT);
         let rules = self.faults.iter_mut().filter(|rule| rule.guarantee.is_some());
         for step in rules.flat_map(|rule| &mut rule.steps) {
-            let limit = if let Some(Trigger::Ready(_)) = step.on { for_nodes } else { for_writes };
-            if step.on.is_some() {
-                step.within.get_or_insert(limit);
+            let Some(event) = &step.on else { continue };
+            if matches!(event, Trigger::Served(_) | Trigger::Ready(_) | Trigger::Leader(_)) {
+                step.assertion = match step.within {
+                    Some(_) => Assertion::WithOwnLimit,
+                    None => Assertion::WithLimitOfGate,
+                };
             }
+            let limit = if let Trigger::Ready(_) = event { for_nodes } else { for_writes };
+            step.within.get_or_insert(limit);
         }
     }
 }

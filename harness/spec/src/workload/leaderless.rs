@@ -6,11 +6,11 @@
 
 use serde_json::Value;
 
-use super::fault::Fault;
+use super::fault::{Cut, Fault, Shape};
 use super::rule::{FaultRule, When};
 use super::shape::Workload;
 use super::target::Target;
-use super::trigger::Trigger;
+use super::trigger::{Served, Trigger};
 
 /// So many operations stand for an election: one every few seconds.
 const OPERATIONS: u64 = 500;
@@ -44,6 +44,16 @@ impl Workload {
         }
     }
 
+    /// Lets guarantees wait for a write instead of an election, which no single leader shows.
+    pub fn await_no_elections(&mut self) {
+        let rules = self.faults.iter_mut().filter(|rule| rule.guarantee.is_some());
+        for step in rules.flat_map(|rule| &mut rule.steps) {
+            if let Some(event @ Trigger::Leader(_)) = &mut step.on {
+                *event = Trigger::Served(Served { writes: 1, without: None });
+            }
+        }
+    }
+
     /// Aims the rules of guarantees at any node. Each guarantee that this changes gets `weakness`.
     pub fn aim_guarantees_at_any_node(&mut self, weakness: Option<&str>) {
         for guarantee in &mut self.guarantees {
@@ -53,13 +63,16 @@ impl Workload {
                 }
             }
         }
+        self.await_no_elections();
     }
 }
 
-/// Returns whether the rule has changed.
+/// Returns whether the rule was about a leader.
 fn aim_at_any_node(rule: &mut FaultRule) -> bool {
     let before = rule.clone();
+    let mut awaits_election = false;
     for step in &mut rule.steps {
+        awaits_election |= matches!(step.on, Some(Trigger::Leader(_)));
         step.until.take_if(|event| matches!(event, Trigger::Leader(_)));
         for target in step.names.values_mut() {
             if matches!(target, Target::Leader | Target::Follower) {
@@ -69,13 +82,16 @@ fn aim_at_any_node(rule: &mut FaultRule) -> bool {
         for weighted in &mut step.faults {
             if let Fault::Partition(partition) = &mut weighted.fault {
                 partition.follow = false;
+                if partition.cut == Cut::Shape(Shape::LeaderWithFollower) {
+                    partition.cut = Cut::Shape(Shape::Minority);
+                }
             }
             if let Some(fault) = on_any_node(&weighted.fault) {
                 weighted.fault = fault;
             }
         }
     }
-    *rule != before
+    *rule != before || awaits_election
 }
 
 /// Returns the fault with other targets. None if it needs no leader, or cannot do without one.

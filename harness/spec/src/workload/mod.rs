@@ -47,7 +47,7 @@ pub use self::rule::{FaultRule, REST, TIMES_MAX, When};
 pub use self::selection::Selection;
 pub use self::shape::{Budget, Expectations, Floors, Source, Workload};
 pub(crate) use self::step::Weighted;
-pub use self::step::{Choice, Lasts, RuleStep};
+pub use self::step::{Assertion, Choice, Lasts, RuleStep};
 pub use self::syntax::{WorkloadSyntax, allow_short_forms, allow_short_rules, is_file};
 pub use self::system::{LinkKind, ReadPath, SystemFacts, SystemKind, SystemSection};
 pub use self::target::{NODES_MAX, Part, Target, is_node_name};

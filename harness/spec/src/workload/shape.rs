@@ -358,10 +358,11 @@ pub struct Expectations {
     /// 50% in a gate, makes the run unknown.
     #[serde(default)]
     pub recovers_to: Option<units::Share>,
-    /// Whether a rule with `after: recovery` also waits until every node is back, the system serves
-    /// as before, each kind of operation has succeeded again, and all digests agree. Clients pause
-    /// while digests are compared. If those still differ after 10s, the run goes on to its final
-    /// checks. The default is true with `guarantees`.
+    /// Whether a rule with `after: recovery` also waits until every node is back, each kind of
+    /// operation has succeeded again, and all digests agree. Clients pause while digests are
+    /// compared. If that takes longer than `recovers_within`, the run goes on to its final checks.
+    /// Rules also wait for the earlier rate, until that has once stayed away. The default is true
+    /// with `guarantees`.
     #[serde(default)]
     pub recovers_between_rules: bool,
     /// The warnings that do not make a run of this workload unknown, as in `[low-rate]`.

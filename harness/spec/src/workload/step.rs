@@ -23,6 +23,8 @@ pub struct RuleStep {
     pub on: Option<Trigger>,
     /// `within`: how long to wait for the event, and for the nodes to name.
     pub within: Option<Duration>,
+    /// Whether a guarantee promises the event, and within which limit.
+    pub assertion: Assertion,
     /// `name`: the nodes that this and later steps refer to as `$NAME`.
     pub names: BTreeMap<String, Target>,
     /// `heal`: the target whose faults from `inject` end.
@@ -40,6 +42,18 @@ pub struct RuleStep {
     pub choice: Choice,
     /// The faults to choose from; empty if the step injects none.
     pub faults: Vec<Weighted>,
+}
+
+/// What it means for a guarantee if the event of a step does not come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Assertion {
+    /// No promise is broken.
+    #[default]
+    None,
+    /// The system has missed the step's own `within`.
+    WithOwnLimit,
+    /// It has missed the limit of the gate, if that states one.
+    WithLimitOfGate,
 }
 
 /// How long a fault lasts.
@@ -116,8 +130,8 @@ pub(super) struct RawStep {
     /// An event that the step waits for before it begins.
     on: Option<Trigger>,
     /// How long to wait for `on` and for the nodes of `name`. After that, the rest of the sequence
-    /// is skipped. If it waited for `served` or `ready`, the run is then unknown. A slow host
-    /// stretches those two waits.
+    /// is skipped. If it waited for `served` or `ready`, the run is then unknown. A guarantee fails
+    /// then, and also if it waited for `leader`. A slow host stretches those waits.
     within: Option<Time>,
     /// Names single nodes, as in `{ victim: leader }`. This and later steps refer to `$victim`. A
     /// node gets only one name, so the step waits until its target is a node without one, by
@@ -145,7 +159,8 @@ pub(super) struct RawStep {
     /// Injects these faults until `heal` or the end of the sequence.
     #[schemars(with = "Option<Vec<RawFault>>")]
     inject: Option<Vec<Weighted>>,
-    /// Ends the faults from `inject` on a named node such as `$victim`, or `all` of them.
+    /// Ends the faults from `inject` on a named node such as `$victim`, on the `first minority` or
+    /// the `last minority`, or `all` of them.
     heal: Option<Target>,
 }
 
@@ -211,6 +226,11 @@ impl TryFrom<RawStep> for RuleStep {
 }
 
 impl RuleStep {
+    /// Whether it has the fault `hook` with the name `*`.
+    pub fn runs_each_hook(&self) -> bool {
+        self.faults.iter().any(|it| matches!(&it.fault, Fault::Hook(hook) if hook.is_each()))
+    }
+
     /// Returns the key under which the workload lists the faults.
     pub fn faults_key(&self) -> &'static str {
         match (self.lasts, self.choice) {

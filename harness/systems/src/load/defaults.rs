@@ -1,6 +1,6 @@
 //! The defaults of a workload that depend on its system.
 
-use faultline_spec::workload::{Fault, FaultRule, RuleStep, SystemSection, Workload};
+use faultline_spec::workload::{Fault, FaultRule, Guarantee, RuleStep, SystemSection, Workload};
 use faultline_spec::yaml::Node;
 
 use crate::maelstrom::Api;
@@ -25,23 +25,36 @@ pub(super) fn complete(workload: &mut Workload, map: &Node) {
             workload.aim_guarantees_at_any_node(None);
         }
         Some(file) if !file.reports_leader() => {
-            workload.aim_guarantees_at_any_node(Some(UNKNOWN_LEADER));
+            // No fault can miss the only voter.
+            let may_miss = workload.system.layout().voters().len() > 1;
+            workload.aim_guarantees_at_any_node(may_miss.then_some(UNKNOWN_LEADER));
         }
+        Some(file) if file.sharded => workload.await_no_elections(),
         _ => {}
     }
 }
 
 /// Counts the laps of rules with `per_node`. A guarantee also suits a system without hooks, so it
-/// loses its steps for each of them.
+/// loses its steps for each of them. A built-in one also suits nodes without a shutdown.
 fn complete_rules(workload: &mut Workload) {
     let members = workload.system.layout().members().len();
-    let has_hooks = SystemFile::of(&workload.system).is_some_and(|file| !file.hooks.is_empty());
+    let file = SystemFile::of(&workload.system);
+    let has_hooks = file.is_some_and(|file| !file.maintenance_hooks().is_empty());
+    let lacks_shutdown = file.is_some_and(|file| !file.has_shutdown());
     for rule in &mut workload.faults {
         rule.laps = rule.laps.map(|_| members);
-        if rule.guarantee.is_some() && !has_hooks {
-            rule.steps.retain(|step| !runs_each_hook(step));
+        let Some(guarantee) = &rule.guarantee else { continue };
+        if !has_hooks {
+            rule.steps.retain(|step| !step.runs_each_hook());
+        }
+        if lacks_shutdown && Guarantee::built_in_text(guarantee).is_some() {
+            rule.steps.retain(|step| !shuts_down(step));
         }
     }
+}
+
+fn shuts_down(step: &RuleStep) -> bool {
+    step.faults.iter().any(|it| matches!(it.fault, Fault::Terminate(_)))
 }
 
 /// An upgrade goes to the only version that the system file has.
@@ -54,10 +67,6 @@ fn complete_next_version(workload: &mut Workload) {
     {
         workload.system.next = file.versions.keys().next().cloned();
     }
-}
-
-fn runs_each_hook(step: &RuleStep) -> bool {
-    step.faults.iter().any(|it| matches!(&it.fault, Fault::Hook(hook) if hook.is_each()))
 }
 
 /// Fills in the numbers of nodes and keys, unless the workload has them.

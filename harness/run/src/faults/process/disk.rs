@@ -149,10 +149,11 @@ impl Disturbed {
 }
 
 impl DisturbedNodes {
-    /// Whether the fault had an effect on every node, or made one exit. After such an exit, the
-    /// others may have had nothing to write.
+    /// Whether the fault had an effect on every node. After an error or an exit of one, the others
+    /// may have had nothing to write.
     fn had_effect(&self, ended: &[Disturbed]) -> bool {
         self.nodes.iter().any(|node| node.gave_up.is_some())
+            || self.fault.error.is_some() && ended.iter().any(Disturbed::has_effect)
             || ended.iter().all(Disturbed::has_effect)
     }
 

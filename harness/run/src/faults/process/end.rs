@@ -1,5 +1,6 @@
 //! Kills or terminates processes, and restarts them when the fault ends.
 
+use std::convert::identity;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::one_process;
-use super::report::{Report, exit_line, is_wanted, past};
+use super::report::{Report, describe_end, exit_line, is_wanted};
 use crate::cluster::Ended;
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
@@ -95,10 +96,14 @@ impl Injected for StoppedNodes {
 
         // The exit status is the evidence that the fault ended the process, and nothing else did.
         let mut report = Report::new();
+        let mut are_wanted = nodes.iter().map(|(_, ended)| is_wanted(how, &ended.status));
+        report.effective = match how {
+            EndedBy::Kill => are_wanted.all(identity),
+            // The last nodes to shut down may wait for a majority that is gone.
+            EndedBy::Terminate => are_wanted.any(identity),
+        };
         for (name, ended) in &nodes {
-            let Ended { pid, status } = ended;
-            report.effective &= is_wanted(how, status);
-            let done = format!("pid {pid} {} ({status})", past(how));
+            let done = describe_end(how, ended);
             report.bring_back(cluster, name, done, exit_line(name, ended)).await;
         }
 

@@ -91,12 +91,22 @@ pub(super) fn exit_line(node: &str, ended: &Ended) -> NodeLine {
     NodeLine::new(node).pid(ended.pid).end(&ended.status)
 }
 
-/// Whether a fault has ended a process. A crash during the shutdown is reported as a death.
+/// Whether a fault has ended a process in its own way. A crash during the shutdown is reported as a
+/// death.
 pub(super) fn is_wanted(how: EndedBy, status: &ProcessEnd) -> bool {
     match how {
         EndedBy::Kill => *status == ProcessEnd::KILLED,
-        EndedBy::Terminate => status.is_orderly_shutdown() || status.is_crash(),
+        EndedBy::Terminate => *status != ProcessEnd::KILLED,
     }
+}
+
+/// Says how a fault has ended a process.
+pub(super) fn describe_end(how: EndedBy, ended: &Ended) -> String {
+    let Ended { pid, status } = ended;
+    if how == EndedBy::Terminate && *status == ProcessEnd::KILLED {
+        return format!("pid {pid} had to be killed (raise `node.stop.grace` in the system file)");
+    }
+    format!("pid {pid} {} ({status})", past(how))
 }
 
 /// The verb in the past tense, for descriptions.

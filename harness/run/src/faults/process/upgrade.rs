@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use checker::nemesis::NodeLine;
 use faultline_spec::workload::{EndedBy, Upgrade, Version};
 
-use super::report::{Report, exit_line, is_wanted};
+use super::report::{Report, describe_end, exit_line, is_wanted};
 use crate::cluster::{Ended, StartError};
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
@@ -82,8 +82,8 @@ impl Injected for UpgradedNodes {
         let cluster = &mut system.cluster;
         let mut report = Report::new();
         for node in self.nodes {
-            let Ended { pid, status } = &node.ended;
-            let done = format!("pid {pid} terminated ({status})");
+            let status = &node.ended.status;
+            let done = describe_end(EndedBy::Terminate, &node.ended);
             match &node.started {
                 Ok(Started { pid: new, runs_next, .. }) => {
                     report.effective &= is_wanted(EndedBy::Terminate, status) && *runs_next;

@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use super::script::{Cluster, Fault, Goal, Millis, Script};
 use super::server::{Log, Server};
 use crate::clients::{ClientPool, Rest, Router, ServingNode};
-use crate::faults::{FullRecovery, Proof};
+use crate::faults::{await_baseline, await_kinds};
 use crate::observer::Observer;
 use crate::run::Options;
 use crate::run::baseline::end_of_wait;
@@ -150,19 +150,14 @@ impl<'a> Player<'a> {
 
     /// Waits as a rule with `after: recovery` does under `recovers_between_rules`.
     async fn await_recovery(&self) -> bool {
-        let full = FullRecovery {
-            membership: Default::default(),
-            recorder: self.recorder.clone(),
-            system: Arc::new(self.server.clone()),
-            steering: self.pool.steering.clone(),
-            replicas: Vec::new(),
-            proof: Proof::Readiness,
-            follows_last_rule: false,
-        };
         let limit = recovery_limit(self.workload);
         let end = Instant::now() + limit + Duration::from_nanos(EXTRA_WAIT);
         let has_served = timeout(limit, self.recorder.count_writes(None).reaches(3)).await.is_ok();
-        has_served && tokio::time::timeout_at(end, full.await_baseline()).await.is_ok()
+        let is_back = async {
+            await_baseline(&self.recorder).await;
+            await_kinds(&self.recorder).await;
+        };
+        has_served && tokio::time::timeout_at(end, is_back).await.is_ok()
     }
 
     async fn rest(&self) {

@@ -15,7 +15,7 @@ use crate::workload::{FilePattern, Target};
 #[serde(deny_unknown_fields)]
 pub struct Disk {
     /// The nodes with a bad disk. The fault has an effect if it affects an operation on each of
-    /// them, or makes one exit.
+    /// them. For an `error`, one is enough, because the others may then have nothing to write.
     pub node: Target,
     /// The files, by a glob pattern for their path within the data directory: `*` matches any part
     /// of a name, `**` for any directories. Default all.

@@ -10,8 +10,8 @@ use crate::workload::Target;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
-    /// The name of the hook, or `*` for each hook of the file. With `*`, each hook must succeed on
-    /// one of the nodes.
+    /// The name of the hook, or `*` for each request among the hooks of the file, except those
+    /// under `search.skip`. With `*`, each must succeed on one of the nodes.
     pub name: String,
     /// The nodes to run it on; default `any`. If it fails on one after it has succeeded on another,
     /// its outcome is unknown.

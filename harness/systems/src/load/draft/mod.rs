@@ -212,7 +212,7 @@ impl Draft {
                  follower_reads: true\n"
             }
             (_, Topology::WithLeader) => {
-                "  routing: pinned   # each stays at one node; `leader` if followers may be stale\n"
+                "  routing: near   # reads at each client's own node; `leader` if followers may be stale\n"
             }
             _ => "",
         };

@@ -37,8 +37,9 @@ impl Topology {
     /// Lists the guarantees that such a system usually gives, the mildest first.
     pub fn guarantees(self) -> Vec<&'static str> {
         let mut all = self.orderly_guarantees();
+        all.push("survives-disk-errors");
         if self != Self::Single {
-            all.extend(["survives-disk-errors", "survives-storm"]);
+            all.push("survives-storm");
         }
         all
     }
@@ -161,7 +162,11 @@ fn one_of_each_kind(steps: &[GateStep]) -> Vec<&String> {
     let mut chosen: Vec<(&GateStep, &String)> = Vec::new();
     for step in steps {
         let Some(fault) = &step.single_fault else { continue };
-        if fault == KILL_ALL || chosen.iter().all(|(other, _)| other.kinds != step.kinds) {
+        let is_new = chosen.iter().all(|(other, of_other)| match fault.as_str() {
+            KILL_ALL => *of_other != fault,
+            _ => other.kinds != step.kinds,
+        });
+        if is_new {
             chosen.push((step, fault));
         }
     }

@@ -69,7 +69,12 @@ impl Validation<'_> {
 
     /// Validates a `heal`, and removes what it ends from the faults that are `injected`.
     fn heal(&mut self, path: &[Segment], target: &Target, injected: &mut Vec<&Fault>) {
-        if !matches!(target, Target::Variable(_) | Target::All) {
+        // Any other target may mean another node by now.
+        let is_fixed = matches!(
+            target,
+            Target::Variable(_) | Target::All | Target::FirstMinority | Target::LastMinority
+        );
+        if !is_fixed {
             return self.require(false, path, "write `heal: $NAME` or `heal: all`");
         }
         let healed = injected.extract_if(.., |fault| fault.is_healed_by(target)).count();

@@ -52,7 +52,7 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
             "`process` needs nodes that Faultline starts from a system file"
         }
         (Fault::Hook(hook), Custom(file) | Existing(file)) => {
-            let has_any = hook.is_each() && !file.hooks.is_empty();
+            let has_any = hook.is_each() && !file.maintenance_hooks().is_empty();
             return unknown_hook(file, &hook.name).filter(|_| !has_any);
         }
         (Fault::Hook(_), Reference | Maelstrom) => "hooks need a system file",

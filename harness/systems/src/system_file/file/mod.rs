@@ -35,7 +35,7 @@ use faultline_compose::{Purpose, convert, is_compose_file};
 use faultline_spec::shipped::BuiltIn;
 use faultline_spec::template::{Expression, Template};
 use faultline_spec::workload::{
-    Check, ObjectKind, Protocol, Role, Suite, SystemFacts, SystemSection, units,
+    Check, Fault, ObjectKind, Protocol, Role, Suite, SystemFacts, SystemSection, units,
 };
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, FileKind, schema};
 use schemars::{JsonSchema, json_schema};
@@ -492,8 +492,25 @@ impl SystemFile {
         self.members.as_ref()
     }
 
-    pub fn hook_names(&self) -> impl Iterator<Item = &str> {
-        self.hooks.keys().map(String::as_str)
+    /// Lists the hooks that a gate calls unasked: the requests that are no faults, and not skipped.
+    pub fn maintenance_hooks(&self) -> Vec<&str> {
+        let skip = &self.search.skip;
+        let mut names = Vec::new();
+        for (name, hook) in &self.hooks {
+            let is_fault = hook.commands().is_some() || Fault::KINDS.contains(&name.as_str());
+            if !is_fault && !skip.contains(name) && !skip.contains("hook") {
+                names.push(name.as_str());
+            }
+        }
+        names
+    }
+
+    /// Whether the nodes can be stopped in another way than by a kill.
+    pub fn has_shutdown(&self) -> bool {
+        if self.is_existing_cluster() {
+            return self.hooks.contains_key("terminate");
+        }
+        !self.node_specs().iter().all(|(_, node)| node.stop.is_kill())
     }
 
     pub fn has_status(&self) -> bool {

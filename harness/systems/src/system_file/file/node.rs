@@ -232,6 +232,10 @@ impl Default for StopSpec {
 }
 
 impl StopSpec {
+    pub(super) fn is_kill(&self) -> bool {
+        self.signal == Some(Signal::KILL)
+    }
+
     /// Returns the stop signal: that of the file, else that of the image, else `TERM`. An image
     /// gives a name or a number.
     pub(crate) fn signal(&self, of_image: Option<&str>) -> Result<Signal, String> {

@@ -23,7 +23,7 @@ pub struct SearchRules {
     /// For keys of `with`, the values under which the guarantees hold. By default, a search uses
     /// only the values of `with`.
     pub with: BTreeMap<String, Vec<Value>>,
-    /// The faults, clients, hooks and versions to omit, or `rest`.
+    /// The faults, clients, hooks and versions to omit, or `rest`. A gate omits these hooks too.
     pub skip: BTreeSet<String>,
     /// The versions to which a node of the default version may be upgraded.
     pub upgrades: Vec<String>,

@@ -1,0 +1,177 @@
+//! A guarantee fails for a server that breaks its sentence, and passes the correct one. The servers
+//! are in `tests/samples/proofs`, and their traits switch bugs and harmless quirks on.
+
+use test_support::scheduler::concurrently;
+use test_support::{Place, can_lose_power, check, has_namespaces, installed, repository};
+
+/// A system file with the other keys of `system`.
+type System = (&'static str, &'static str);
+
+const STORE: System = ("store/system.yaml", "nodes: 1");
+const CLUSTER: System = ("cluster/system.yaml", "nodes: 3");
+const WITH_SPARES: System = ("cluster/system.yaml", "nodes: 5, members: 3");
+const HEARTBEATS: System = ("heartbeats/system.yaml", "nodes: 3");
+
+const LOST: &str = "lost write";
+const SHORT_LIMITS: &str = "expect={ progress: 12s, recovers_within: 12s }";
+
+/// Returns a directory with a gate of one guarantee.
+fn gate((file, keys): System, with: &str, guarantee: &str) -> Option<Place> {
+    if !installed("python3") || !can_lose_power() {
+        return None;
+    }
+    let file = repository(&format!("harness/tests/samples/proofs/{file}"));
+    let place = Place::new();
+    let text = format!(
+        "system: {{ file: '{file}', {keys}, sync_after_start: true, with: {{ {with} }} }}
+clients: {{ rate: 50/s, routing: near }}
+workload: {{ kind: register, keys: 50, mix: {{ read: 1, write: 1 }} }}
+guarantees: [{guarantee}]
+expect: {{ progress: 40s, recovers_within: 60s }}
+"
+    );
+    place.file("gate.yaml", &text);
+    Some(place)
+}
+
+/// Plays a guarantee on a server with some traits, and expects an exit code and a phrase.
+fn play(system: System, traits: &str, guarantee: &str, code: i32, phrase: &str) {
+    let Some(place) = gate(system, &format!("traits: '{traits}'"), guarantee) else { return };
+    check(&place, &["run", "gate.yaml", "--seed=1"], code, &[phrase]);
+}
+
+#[test]
+fn single_server_that_loses_data_fails_the_guarantee_that_names_its_bug() {
+    let cases = [
+        ("skips-first-segment", "survives-crash", LOST),
+        ("shutdown-loses", "survives-crash", LOST),
+        ("ignores-disk-errors", "survives-disk-errors", "FAIL"),
+        ("new-format,forgets-old-format", "survives-upgrade", LOST),
+        ("new-format", "survives-rollback", LOST),
+    ];
+    concurrently(cases, |(traits, guarantee, phrase)| play(STORE, traits, guarantee, 1, phrase));
+}
+
+#[test]
+fn single_server_that_ignores_a_failed_sync_fails() {
+    let guarantees = "survives-disk-errors, survives-crash, survives-power-loss";
+    play(STORE, "ignores-sync-errors", guarantees, 1, "FAIL  1 of 3 guarantees: survives-disk");
+}
+
+#[test]
+fn old_data_has_the_limit_of_the_gate_to_be_readable_again() {
+    let cases = [("loads-old-keys-late", 0), ("cannot-read-old-keys", 1)];
+    concurrently(cases, |(traits, code)| {
+        let with = format!("traits: {traits}");
+        let Some(place) = gate(STORE, &with, "survives-crash") else { return };
+        let limit = "--set=expect.recovers_within=40s";
+        check(&place, &["run", "gate.yaml", "--seed=1", limit], code, &[]);
+    });
+}
+
+#[test]
+fn correct_single_server_passes() {
+    let guarantees = "survives-crash, survives-power-loss, survives-disk-errors, survives-upgrade";
+    play(STORE, "new-format", guarantees, 0, "every guarantee holds");
+}
+
+#[test]
+fn shutdown_that_outlasts_its_time_names_the_key_that_helps() {
+    play(STORE, "drains", "survives-upgrade", 3, "stop.grace");
+}
+
+#[test]
+fn cluster_fails_the_guarantee_that_names_its_bug() {
+    let cases = [
+        (CLUSTER, "ignores-disk-errors", "survives-disk-errors"),
+        (CLUSTER, "new-command", "survives-upgrade"),
+        (WITH_SPARES, "quorum-fixed", "survives-member-changes"),
+        (WITH_SPARES, "joiner-skips-history", "survives-member-changes"),
+        (WITH_SPARES, "removed-serves", "survives-member-changes"),
+    ];
+    concurrently(cases, |(system, traits, guarantee)| play(system, traits, guarantee, 1, "FAIL"));
+}
+
+#[test]
+fn correct_cluster_passes() {
+    let guarantees = "replicas-catch-up, survives-disk-errors, survives-upgrade";
+    play(CLUSTER, "none", guarantees, 0, "every guarantee holds");
+    play(WITH_SPARES, "none", "survives-member-changes", 0, "every guarantee holds");
+}
+
+#[test]
+fn follower_that_gets_no_entries_until_an_election_does_not_pass() {
+    let Some(place) = gate(CLUSTER, "traits: sender-dies", "replicas-catch-up") else { return };
+    let output = place.output(&["run", "gate.yaml", "--seed=1", "--set", SHORT_LIMITS]);
+    let text = test_support::text(&output);
+    assert!(matches!(output.status.code(), Some(1 | 3)), "{text}");
+    assert!(text.contains("made the cluster depend on"), "{text}");
+}
+
+#[test]
+fn new_leader_is_cut_off_however_long_a_failover_takes() {
+    let cases = [(1, "term+bug", 1), (6, "term+bug", 1), (1, "term", 0), (6, "term", 0)];
+    concurrently(cases, |(failover, traits, code)| {
+        let with = format!("failover: {failover}, traits: {traits}");
+        let Some(place) = gate(HEARTBEATS, &with, "survives-elections") else { return };
+        check(&place, &["run", "gate.yaml", "--seed=1", "--set=clients.routing=leader"], code, &[]);
+    });
+}
+
+#[test]
+fn disk_errors_reach_a_preallocated_log() {
+    play(HEARTBEATS, "term+preallocated", "survives-disk-errors", 0, "every guarantee holds");
+}
+
+#[test]
+fn replicas_have_the_limit_of_the_gate_to_agree() {
+    let system = ("replicas/digest.yaml", "nodes: 3");
+    let Some(place) = gate(system, "lag: 14", "survives-crash") else { return };
+    check(&place, &["run", "gate.yaml", "--seed=1"], 0, &[]);
+}
+
+#[test]
+fn replica_that_never_rejoins_does_not_pass_a_plain_run() {
+    if !installed("python3") || !has_namespaces() {
+        return;
+    }
+    let file = repository("harness/tests/samples/proofs/replicas/rejoined.yaml");
+    let workload = format!(
+        "system: {{ file: '{file}', nodes: 3 }}
+clients: {{ count: 3, rate: 40/s, routing: pinned }}
+workload: {{ kind: register, keys: 5, mix: {{ read: 1, write: 1 }} }}
+duration: 4s
+faults: [{{ at: 2s, for: 1s, kill: n2 }}]
+expect: {{ recovers_within: 5s }}
+"
+    );
+    let place = Place::new();
+    place.file("w.yaml", &workload);
+    let output = place.output(&["run", "w.yaml", "--seed=1"]);
+    let text = test_support::text(&output);
+    assert!(matches!(output.status.code(), Some(1 | 3)) && text.contains("rejoin"), "{text}");
+}
+
+#[test]
+fn wait_in_a_guarantee_is_an_assertion() {
+    let kill_leader = "{ name: { old: leader }, inject: [kill: $old] }";
+    let served = "on: { served: { writes: 1, without: $old } }";
+    let cases = [
+        (format!("{kill_leader}, {{ {served}, within: 100ms }}"), 1),
+        (format!("{kill_leader}, {{ {served}, within: 5s }}"), 0),
+        (format!("{kill_leader}, {{ inject: [kill: any] }}, {{ on: {{ leader: elected }} }}"), 1),
+        (format!("{kill_leader}, {{ on: {{ leader: elected }} }}"), 0),
+        // The clients send fewer, so the system is not to blame.
+        (format!("{kill_leader}, {{ on: {{ served: {{ writes: 1000 }} }}, within: 5s }}"), 3),
+    ];
+    let gate = "system: { kind: raft, nodes: 3 }\nclients: { count: 6, rate: 30/s }\n\
+                workload: register\nguarantees: [own.yaml]\n\
+                expect: { progress: 8s, recovers_within: 8s }\n";
+    for (steps, code) in cases {
+        let place = Place::new();
+        place.file("gate.yaml", gate);
+        let rule = format!("{{ after: recovery, sequence: [{steps}] }}");
+        place.file("own.yaml", &format!("promise: It fails over.\nfaults: [{rule}]\n"));
+        check(&place, &["simulate", "gate.yaml", "--seed=1"], code, &[]);
+    }
+}

@@ -102,7 +102,9 @@ fn correct_cluster_passes() {
 #[test]
 fn follower_that_gets_no_entries_until_an_election_does_not_pass() {
     let Some(place) = gate(CLUSTER, "traits: sender-dies", "replicas-catch-up") else { return };
-    let output = place.output(&["run", "gate.yaml", "--seed=1", "--set", SHORT_LIMITS]);
+    let arguments = ["run", "gate.yaml", "--seed=1", "--set", SHORT_LIMITS];
+    // It fails if writes stop, and is unknown if an election repairs the follower first.
+    let output = place.output_or_unknown(&arguments);
     let text = test_support::text(&output);
     assert!(matches!(output.status.code(), Some(1 | 3)), "{text}");
     assert!(text.contains("made the cluster depend on"), "{text}");
@@ -145,11 +147,7 @@ faults: [{{ at: 2s, for: 1s, kill: n2 }}]
 expect: {{ recovers_within: 5s }}
 "
     );
-    let place = Place::new();
-    place.file("w.yaml", &workload);
-    let output = place.output(&["run", "w.yaml", "--seed=1"]);
-    let text = test_support::text(&output);
-    assert!(matches!(output.status.code(), Some(1 | 3)) && text.contains("rejoin"), "{text}");
+    Place::new().run(&workload, 3, &["n2 had not rejoined"]);
 }
 
 #[test]

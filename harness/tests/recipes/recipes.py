@@ -205,7 +205,7 @@ class Examples(Site):
         """Their cluster cannot start, which saves their faults and still says which was tried."""
         system = {"kind": "maelstrom", "nodes": 1, "program": "/bin/false"}
         guarantees = ["survives-pause", "survives-crash"]
-        gate = {"system": system, "workload": "echo", "guarantees": guarantees}
+        gate = {"system": system, "workload": "register", "guarantees": guarantees}
         write(self.site / "project/gate.yaml", json.dumps(gate))
         on_github = parse(SPLIT_ON_GITHUB)["jobs"]["faults"]
         on_gitlab = self.pipeline(SPLIT_ON_GITLAB)

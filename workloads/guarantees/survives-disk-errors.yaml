@@ -11,13 +11,16 @@ faults:
       - { for: 300ms, kill: $old }
   # The same on all nodes, so that none can make up for another.
   - after: recovery
-    needs: [survives-crash]
     sequence:
       - { for: 1s, disk: { node: all, on: write, error: ENOSPC, files: "**/*" } }
       - { for: 300ms, kill: all }
-  # A failed sync loses its data, as on Linux. Only a system that promises to sync gets this.
+  # A write that is acknowledged although no disk could sync it does not survive a power loss. The
+  # clients rest, because the sync of their next write would save it.
   - after: recovery
-    needs: [survives-crash, survives-power-loss]
+    needs: [survives-power-loss]
     sequence:
-      - { for: 1s, disk: { node: all, on: fsync, error: EIO, lose: true } }
-      - { for: 300ms, kill: all }
+      - { inject: [disk: { node: all, on: fsync, error: EIO }] }
+      - { wait: 1s }
+      - { rest: 1s, next: 200ms }
+      - { heal: all }
+      - { for: 300ms, power_loss: all }

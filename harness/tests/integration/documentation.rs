@@ -48,7 +48,7 @@ fn own_system_is_tested() {
         return;
     }
     let output = follow("your-system.md");
-    for line in ["exit code 3", "system.yaml works", "FAIL  linearizable", "PASS  every check"] {
+    for line in ["exit code 3", "system.yaml works", "FAIL  durability", "PASS  every guarantee"] {
         assert_eq!(output.matches(line).count(), 1, "{line}: {output}");
     }
 }

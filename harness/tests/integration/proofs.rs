@@ -54,8 +54,8 @@ fn single_server_that_loses_data_fails_the_guarantee_that_names_its_bug() {
 
 #[test]
 fn single_server_that_ignores_a_failed_sync_fails() {
-    let guarantees = "survives-disk-errors, survives-crash, survives-power-loss";
-    play(STORE, "ignores-sync-errors", guarantees, 1, "FAIL  1 of 3 guarantees: survives-disk");
+    let guarantees = "survives-disk-errors, survives-power-loss";
+    play(STORE, "ignores-sync-errors", guarantees, 1, "FAIL  1 of 2 guarantees: survives-disk");
 }
 
 #[test]
@@ -172,4 +172,17 @@ fn wait_in_a_guarantee_is_an_assertion() {
         place.file("own.yaml", &format!("promise: It fails over.\nfaults: [{rule}]\n"));
         check(&place, &["simulate", "gate.yaml", "--seed=1"], code, &[]);
     }
+}
+
+#[test]
+fn guarantees_suit_test_commands_and_a_server_without_a_shutdown() {
+    let place = Place::new();
+    let node = "node: { program: sleep, arguments: [infinity], stop: { signal: KILL } }";
+    place.file("system.yaml", &format!("{node}\nready: {{ tcp: {{ port: 1 }} }}\nleader: none\n"));
+    let gate = "system: { file: system.yaml, nodes: 1 }\n\
+                workload: { kind: commands, drivers: [['true']] }\n\
+                guarantees: [survives-crash, survives-power-loss, survives-disk-errors]\n";
+    place.file("gate.yaml", gate);
+    let plan = check(&place, &["plan", "gate.yaml"], 0, &["fsync"]);
+    assert!(!plan.contains("terminate"), "{plan}");
 }

@@ -35,20 +35,26 @@ pub(super) fn complete(workload: &mut Workload, map: &Node) {
 }
 
 /// Counts the laps of rules with `per_node`. A guarantee also suits a system without hooks, so it
-/// loses its steps for each of them. A built-in one also suits nodes without a shutdown.
+/// loses its steps for each of them. A built-in one also suits nodes without a shutdown, and test
+/// commands, which cannot rest.
 fn complete_rules(workload: &mut Workload) {
     let members = workload.system.layout().members().len();
     let file = SystemFile::of(&workload.system);
     let has_hooks = file.is_some_and(|file| !file.maintenance_hooks().is_empty());
     let lacks_shutdown = file.is_some_and(|file| !file.has_shutdown());
+    let has_commands = workload.workload.suite().is_some();
     for rule in &mut workload.faults {
         rule.laps = rule.laps.map(|_| members);
         let Some(guarantee) = &rule.guarantee else { continue };
         if !has_hooks {
             rule.steps.retain(|step| !step.runs_each_hook());
         }
-        if lacks_shutdown && Guarantee::built_in_text(guarantee).is_some() {
+        let is_built_in = Guarantee::built_in_text(guarantee).is_some();
+        if is_built_in && lacks_shutdown {
             rule.steps.retain(|step| !shuts_down(step));
+        }
+        if is_built_in && has_commands {
+            rule.steps.retain(|step| !step.is_rest);
         }
     }
 }

@@ -17,9 +17,9 @@ fn example_of_the_readme_fails_unless_redis_syncs_every_write() {
     let commands = Vec::from_iter(blocks[0].lines().filter_map(|line| line.strip_prefix("$ ")));
     let commands = commands.join("\n");
     let output = execute(&format!("{commands} || echo \"exit code $?\""));
-    assert!(output.contains("FAIL  linearizable") && output.contains("exit code 1"), "{output}");
+    assert!(output.contains("FAIL  durability") && output.contains("exit code 1"), "{output}");
     let output = execute(&commands.replace("--appendonly", "--appendfsync always --appendonly"));
-    assert!(output.contains("PASS  every check holds"), "{output}");
+    assert!(output.contains("PASS  every guarantee holds"), "{output}");
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! The defaults of a workload that depend on its system.
 
-use faultline_spec::workload::{Fault, FaultRule, Guarantee, RuleStep, SystemSection, Workload};
+use faultline_spec::workload::{
+    Fault, FaultRule, Guarantee, ObjectKind, RuleStep, SystemSection, Workload,
+};
 use faultline_spec::yaml::Node;
 
 use crate::maelstrom::Api;
@@ -42,7 +44,7 @@ fn complete_rules(workload: &mut Workload) {
     let file = SystemFile::of(&workload.system);
     let has_hooks = file.is_some_and(|file| !file.maintenance_hooks().is_empty());
     let lacks_shutdown = file.is_some_and(|file| !file.has_shutdown());
-    let has_commands = workload.workload.suite().is_some();
+    let has_commands = workload.workload.kind == ObjectKind::Commands;
     for rule in &mut workload.faults {
         rule.laps = rule.laps.map(|_| members);
         let Some(guarantee) = &rule.guarantee else { continue };

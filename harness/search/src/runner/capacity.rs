@@ -15,8 +15,9 @@ const SPARE: f64 = 0.15;
 const OWN_MIN: f64 = 0.3;
 /// The host is slow if more threads of a run than this wait for a CPU, on average.
 const WAITING_MAX: f64 = 2.0;
-/// The seconds after which a measurement counts half.
-const HALF_LIFE: f64 = 8.0;
+/// The seconds after which a measurement counts half. A run has busy and quiet phases of some
+/// seconds, and a quiet one must not make room for another run.
+const HALF_LIFE: f64 = 20.0;
 
 /// Measures the host, and estimates how many runs fit on it.
 pub(super) struct Capacity {
@@ -94,13 +95,14 @@ impl Estimate {
         self.fitting = by_cpu.min(self.by_space(usage.free, running.max(1))).max(1);
     }
 
-    /// Returns how many runs the CPUs allow. It also limits the waiting threads, because runs that
-    /// starve use little CPU time, and must not be taken for cheap ones.
+    /// Returns how many runs the CPUs allow. What they take from other programs is also limited by
+    /// their waiting threads: runs that starve use little CPU time, and only look cheap.
     fn by_cpu(&self) -> usize {
+        let Self { runs, busy, idle, waiting, .. } = *self;
         let cpus = self.cpus as f64;
-        let available = (self.busy + self.idle - SPARE * cpus).max(OWN_MIN * cpus);
-        let runs = self.runs;
-        scaled(runs, available, self.busy).min(scaled(runs, WAITING_MAX * runs, self.waiting))
+        let in_free_time = scaled(runs, busy + idle - SPARE * cpus, busy);
+        let in_own_share = scaled(runs, OWN_MIN * cpus, busy);
+        in_free_time.max(in_own_share.min(scaled(runs, WAITING_MAX * runs, waiting)))
     }
 
     /// Returns how many runs memory and disk allow. They may take only half of what was free at the
@@ -149,6 +151,13 @@ mod tests {
             [11, 8, 4, 2]
         );
         assert_eq!(settled(1.5, [0, 0], 0.0), 2);
+    }
+
+    #[test]
+    fn threads_that_wait_in_bursts_leave_no_cpu_idle() {
+        let mut estimate = Estimate::new(2, [100; 2]);
+        estimate.add(Usage { cpu: 1.1, waited: 6.0, idle: 0.9, free: [100; 2] }, 1.0, 2);
+        assert_eq!(estimate.fitting, 3);
     }
 
     #[test]

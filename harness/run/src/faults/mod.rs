@@ -49,6 +49,7 @@ mod proof;
 mod protocol;
 mod recovery;
 mod rejoin;
+mod replicas;
 mod requests;
 mod responses;
 mod roles;
@@ -60,7 +61,7 @@ mod transfer;
 
 pub(crate) use self::chain::Chain;
 pub(crate) use self::injector::FaultInjector;
-pub(crate) use self::members::{Joins, lists_of};
+pub(crate) use self::members::Joins;
 pub(crate) use self::opening::Opening;
 pub(crate) use self::operator::OperatorActions;
 pub(crate) use self::postponement::Postponement;
@@ -68,6 +69,7 @@ pub(crate) use self::proof::{FullRecovery, Proof};
 #[cfg(test)]
 pub(crate) use self::proof::{await_baseline, await_kinds};
 pub(crate) use self::rejoin::Return;
+pub(crate) use self::replicas::{DIGEST_LIMIT, Digests, Replicas};
 pub(crate) use self::requests::Requests;
 pub use self::requests::{FaultSummary, Healed};
 pub(crate) use self::responses::RequestWatch;

@@ -2,7 +2,8 @@
 //! guarantee. All parts share one limit, and a line of the history says which one was missing.
 //!
 //! Its nodes must run, and writes succeed. With `expect.recovers_between_rules`, the nodes must
-//! also have rejoined, each kind of operation must work again, and the digests must agree.
+//! also have rejoined, each kind of operation must work again, and the digests and the lists of
+//! members must agree.
 //!
 //! For example, one rule makes a replica diverge, and the restart in the next one would repair it.
 //! So no further rule begins, and the checks at the end of the run see the cluster as it is.
@@ -22,12 +23,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::events::Events;
 use super::rejoin::{Absent, Return};
+use super::replicas::{DIGEST_LIMIT, Replicas};
 use crate::clients::Steering;
 
 /// So many acknowledged writes show that a cluster serves.
 const RECOVERED: Served = Served { writes: 5, without: None };
-/// How long a node may take to report its digest.
-const DIGEST_LIMIT: Duration = Duration::from_secs(2);
 /// The time between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -49,8 +49,8 @@ pub(crate) struct Proof {
 #[derive(Debug)]
 pub(crate) struct FullRecovery {
     pub(crate) steering: Arc<Steering>,
-    /// The nodes whose digests are compared while they are members.
-    pub(crate) replicas: Vec<String>,
+    /// None with test commands, which cannot be paused.
+    pub(crate) replicas: Option<Replicas>,
     pub(crate) of_node: Return,
     /// Whether a wait for the earlier rate has expired. The warning `degraded` reports that.
     pub(crate) has_given_up_rate: AtomicBool,
@@ -63,6 +63,7 @@ enum Missing {
     Kind,
     Rate,
     EqualDigests,
+    EqualMembers,
 }
 
 impl Proof {
@@ -130,7 +131,7 @@ impl Proof {
             full.has_given_up_rate.store(true, Ordering::Relaxed);
         }
         timeout_at(end, await_kinds(recorder)).await.map_err(|_| Missing::Kind)?;
-        full.await_equal_digests(events, time_left).await
+        full.await_agreement(events, time_left).await
     }
 
     /// Waits until the cluster accepts writes, and for a full recovery until all nodes are back.
@@ -182,34 +183,42 @@ pub(crate) async fn await_kinds(recorder: &Recorder) {
 impl FullRecovery {
     /// Pauses the clients until the replicas agree. If they do not, the clients stay paused,
     /// because a new write may repair the difference.
-    async fn await_equal_digests(&self, events: &Events, limit: Duration) -> Result<(), Missing> {
-        if self.replicas.len() < 2 {
+    async fn await_agreement(&self, events: &Events, limit: Duration) -> Result<(), Missing> {
+        let Some(replicas) = self.replicas.as_ref().filter(|it| it.can_differ()) else {
             return Ok(());
-        }
+        };
         self.steering.set_paused(true);
         // The faults may end meanwhile, which drops this future.
         let resume = scopeguard::guard((), |()| self.steering.set_paused(false));
         // A replica needs a moment for the last write, however late the cluster was back.
         let deadline = events.recorder.slow.deadline(limit.max(DIGEST_LIMIT));
-        while self.digests(events).await.len() > 1 {
+        while let Err(missing) = compare(replicas, events).await {
             if deadline.has_passed() {
                 scopeguard::ScopeGuard::into_inner(resume);
-                return Err(Missing::EqualDigests);
+                return Err(missing);
             }
             sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
+}
 
-    /// Returns the distinct digests. A node that reports none is left to the last comparison.
-    async fn digests(&self, events: &Events) -> BTreeSet<String> {
-        let mut digests = BTreeSet::new();
-        for node in self.replicas.iter().filter(|node| !events.membership.is_outside(node)) {
-            let digest = events.system.monitor(node).digest(DIGEST_LIMIT).await;
-            digests.extend(digest.map(|digest| digest.value));
-        }
-        digests
+/// Compares the responses of the members. One that gives none is left to the end of the run.
+async fn compare(replicas: &Replicas, events: &Events) -> Result<(), Missing> {
+    let members = events.membership.layout().members();
+    let digests = replicas.digests(&members).await.into_iter().flat_map(|(_, digest)| digest);
+    if BTreeSet::from_iter(digests.map(|digest| digest.value)).len() > 1 {
+        return Err(Missing::EqualDigests);
     }
+
+    // A node that another rule keeps away cannot learn of a change.
+    if !events.recorder.has_active_fault() {
+        let lists = replicas.lists(&members).await;
+        if BTreeSet::from_iter(lists.nodes.values().flatten()).len() > 1 {
+            return Err(Missing::EqualMembers);
+        }
+    }
+    Ok(())
 }
 
 impl Missing {
@@ -230,6 +239,7 @@ impl Missing {
             Self::Kind => line.what("a kind of operation did not work again"),
             Self::Rate => line.what("the healed cluster was slow to reach its baseline"),
             Self::EqualDigests => line.what("the replicas were slow to agree"),
+            Self::EqualMembers => line.what("the members were slow to agree on who they are"),
         };
         (line, None)
     }

@@ -1,8 +1,9 @@
-//! Records a digest of every node's state, for the check `state-digests`.
+//! Records what the replicas hold in the end, for the checks `state-digests` and `members-agree`.
 
 use std::time::Duration;
 
 use checker::history::Access;
+use checker::run_checks::members_agree::{self, Lists};
 use checker::run_checks::state_digests::APPLIED_INDEX;
 use faultline_base::recorder::Line;
 use faultline_base::sanitize::shortened;
@@ -14,39 +15,39 @@ use tokio_util::sync::CancellationToken;
 
 use super::limits::catch_up_limit;
 use super::test_bed::TestBed;
+use crate::faults::{DIGEST_LIMIT, Digests, Replicas};
 
-/// How long a node may take to respond.
-pub(super) const LIMIT: Duration = Duration::from_secs(2);
 /// The pause between two rounds of requests.
 const PAUSE: Duration = Duration::from_millis(200);
 /// The most characters of an error that are recorded.
 const ERROR_CHARS_MAX: usize = 200;
 
-/// By node: its digest, or why it gave none.
-type Digests = Vec<(String, Result<StateDigest, String>)>;
-
 impl TestBed {
+    pub(super) fn replicas(&self, workload: &Workload) -> Replicas {
+        Replicas::new(workload, self.system.clone(), self.membership.clone())
+    }
+
     /// Returns the digest of a node before clients begin, if their writes must change it.
     pub(super) async fn first_digest(&self, workload: &Workload) -> Option<StateDigest> {
         let file = SystemFile::of(&workload.system).filter(|file| file.has_digest_probe())?;
         let node = self.names.iter().find(|node| file.has_digest(node))?;
         if workload.workload.kind.profile().keeps_writes {
-            self.system.monitor(node).digest(LIMIT).await.ok()
+            self.system.monitor(node).digest(DIGEST_LIMIT).await.ok()
         } else {
             None
         }
     }
 
-    /// Waits until all nodes have the same digest, because replicas may be a little behind, and
-    /// records the last ones.
-    pub(super) async fn record_digests(
+    /// Waits until all nodes have the same digest and list the same members, because replicas may
+    /// be a little behind. Records their last responses.
+    pub(super) async fn record_agreement(
         &mut self,
         workload: &Workload,
-        file: &SystemFile,
         first: Option<&StateDigest>,
         stop: &CancellationToken,
     ) {
-        let mut digests = self.digests(file).await;
+        let replicas = self.replicas(workload);
+        let (mut digests, mut lists) = self.ask(&replicas).await;
         // Others may differ for as long as a fault touches them.
         let untouched = self.injector.untouched_majority();
         if !are_equal(&digests, &untouched) {
@@ -55,21 +56,22 @@ impl TestBed {
 
         // The limits begin only now, so that a replica that stands still does so for all of them.
         // Replicas that have stopped the rules have had a part of their time.
-        let time_left =
-            catch_up_limit(workload).saturating_sub(self.clients.steering.time_paused());
-        let deadline = self.recorder.slow.deadline(time_left);
+        let time_used = self.clients.steering.time_paused();
+        let began = self.recorder.now().saturating_sub(time_used);
+        let deadline =
+            self.recorder.slow.deadline(catch_up_limit(workload).saturating_sub(time_used));
         let mut stall = workload.expect.stall_limit.map(|limit| self.recorder.slow.deadline(limit));
         let has_short_stall_limit = workload.expect.stall_limit < Some(catch_up_limit(workload));
 
         // `stall` becomes None once its limit has passed, so that it acts only once.
-        while !digests.is_empty() && !are_equal(&digests, &untouched) {
+        while !are_equal(&digests, &untouched) || !are_as_expected(&lists) {
             let is_due = stall.as_ref().is_some_and(|stall| stall.has_passed());
             if is_due && !deadline.has_passed() {
                 stall = None;
                 self.record_lagging_nodes().await;
             }
             let has_stalled = workload.expect.stall_limit.is_some() && stall.is_none();
-            if has_stalled && have_one_index(&digests) {
+            if has_stalled && have_one_index(&digests) && are_as_expected(&lists) {
                 break; // No node has anything left to catch up with.
             }
             let gives_up = has_short_stall_limit && self.has_stalled_node(workload);
@@ -83,9 +85,13 @@ impl TestBed {
             if self.injector.while_alive(tokio::time::sleep(PAUSE)).await.is_none() {
                 break;
             }
-            digests = self.digests(file).await;
+            (digests, lists) = self.ask(&replicas).await;
         }
 
+        if !lists.nodes.is_empty() {
+            lists.waited_ns = (self.recorder.now() - began).as_nanos() as u64;
+            self.recorder.record(Line::nemesis(members_agree::LINE, json!(lists)));
+        }
         let doubt = self.why_no_digests(&digests, first);
         for (node, digest) in digests {
             let line = Line::nemesis("state-digest", line_value(digest, doubt));
@@ -120,23 +126,27 @@ impl TestBed {
         }
     }
 
-    /// Asks every node that runs for a digest of its state.
-    async fn digests(&self, file: &SystemFile) -> Digests {
-        let mut digests = Vec::new();
-        for node in self.injector.connected_majority().into_iter().filter(|it| file.has_digest(it))
-        {
-            let digest = self.system.monitor(&node).digest(LIMIT).await;
-            digests.push((node, digest));
-        }
-        digests
+    /// Asks the nodes that run. A list counts only from one that no fault touches.
+    async fn ask(&mut self, replicas: &Replicas) -> (Digests, Lists) {
+        self.injector.note_conditions();
+        let running = self.injector.cluster().running();
+        let mut expected = self.injector.expected_nodes();
+        expected.retain(|node| running.contains(node));
+        let lists = replicas.lists(&expected).await;
+        (replicas.digests(&self.injector.connected_majority()).await, lists)
     }
 }
 
-/// Whether the digests of these nodes are equal.
+/// Whether the digests of these nodes are equal, if the system has any.
 fn are_equal(digests: &Digests, nodes: &[String]) -> bool {
-    let mut digests = digests.iter().filter(|(node, _)| nodes.contains(node));
-    let first = digests.next().and_then(|(_, digest)| digest.as_ref().ok());
-    first.is_some() && digests.all(|(_, digest)| digest.as_ref().ok() == first)
+    let mut of_nodes = digests.iter().filter(|(node, _)| nodes.contains(node));
+    let first = of_nodes.next().and_then(|(_, digest)| digest.as_ref().ok());
+    digests.is_empty()
+        || first.is_some() && of_nodes.all(|(_, digest)| digest.as_ref().ok() == first)
+}
+
+fn are_as_expected(lists: &Lists) -> bool {
+    lists.nodes.is_empty() || lists.are_as_expected()
 }
 
 /// Whether all nodes report the same applied index.

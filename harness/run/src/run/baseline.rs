@@ -8,7 +8,7 @@ use checker::timeline::host::Host;
 use faultline_base::recorder::{Comparisons, Deadline, Line, Recorder};
 use faultline_spec::workload::Workload;
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::Options;
@@ -40,7 +40,8 @@ impl TestBed {
         }
         self.await_starts(workload, stop).await;
         if options.watches && self.has_ended_with_last_rule(workload) {
-            let watch = self.injector.while_alive(sleep(WATCH));
+            let end = self.recovered_at.unwrap_or_else(Instant::now) + WATCH;
+            let watch = self.injector.while_alive(sleep_until(end));
             stop.run_until_cancelled(self.has_violation.run_until_cancelled(watch)).await;
         }
 

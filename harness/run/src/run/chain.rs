@@ -26,12 +26,9 @@ impl TestBed {
     }
 
     fn proof(&self, workload: &Workload) -> Proof {
-        // The commands of a suite cannot be paused.
-        let file = if self.suite.is_some() { None } else { SystemFile::of(&workload.system) };
-        let replicas = self.names.iter().filter(|node| file.is_some_and(|it| it.has_digest(node)));
         let full = workload.expect.recovers_between_rules.then(|| FullRecovery {
             steering: self.clients.steering.clone(),
-            replicas: replicas.cloned().collect(),
+            replicas: self.suite.is_none().then(|| self.replicas(workload)),
             of_node: sign_of_return(workload),
             has_given_up_rate: false.into(),
         });

@@ -13,9 +13,9 @@ use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
-use super::digests::LIMIT;
 use super::test_bed::TestBed;
 use crate::cluster::StartingNodes;
+use crate::faults::DIGEST_LIMIT;
 
 /// All nodes are asked at the same moments, so that they often have the same index.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -91,7 +91,7 @@ impl Sampler {
         if self.starting.iter().any(|nodes| nodes.is_unready(&self.node)) {
             return None;
         }
-        let digest = self.monitor.digest(LIMIT).await.ok()?;
+        let digest = self.monitor.digest(DIGEST_LIMIT).await.ok()?;
         let is_usable = digest.index.is_some() && !digest.is_not_found;
         is_usable.then_some(digest)
     }

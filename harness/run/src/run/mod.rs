@@ -13,6 +13,7 @@
 //! in `directory.rs`, which creates the run directory. `test_bed`, `phases` and `check` have the
 //! details.
 
+mod agreement;
 mod baseline;
 mod binaries;
 mod catch_up;
@@ -20,7 +21,6 @@ mod chain;
 mod check;
 mod description;
 mod digest_samples;
-mod digests;
 mod directory;
 mod doctor;
 mod failover;
@@ -29,7 +29,6 @@ mod hold;
 mod inputs;
 mod limits;
 mod logs;
-mod members;
 mod memory;
 mod monitors;
 mod options;

@@ -13,7 +13,6 @@ use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
 use faultline_spec::workload::{When, Workload, duration_words};
 use faultline_systems::StateDigest;
-use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep};
@@ -169,6 +168,7 @@ impl TestBed {
         // The run spends its duration here.
         let steering = &self.clients.steering;
         self.injector.run(schedule, end, postponement, chain, steering, &faults_end).await;
+        self.recovered_at = has_recovered.is_cancelled().then(Instant::now);
         if has_recovered.is_cancelled() && self.needs_followers(workload) {
             let limit = workload.wait_for_writes();
             self.injector.need_each_follower(&requests, limit, &faults_end).await;
@@ -356,33 +356,24 @@ impl TestBed {
         }
 
         // Replicas may differ in ways that no read shows.
-        self.record_members(workload, stop).await;
-        match SystemFile::of(&workload.system) {
-            Some(system) if system.has_digest_probe() => {
-                self.record_digests(workload, system, first_digest, stop).await;
-            }
-            Some(_) => {}
-            None if !workload.system.is_reference() => {}
-            None => {
-                let mut members = self.injector.connected_majority();
-                // A permanent cut of one link leaves two majorities, and the leader may be in the
-                // other.
-                let leader = self.observer.leader().map(|leader| leader.node);
-                members.extend(
-                    leader.filter(|leader| !members.is_empty() && !members.contains(leader)),
-                );
-                let untouched = self.injector.untouched_majority();
-                record_log_positions(
-                    &*self.system,
-                    &members,
-                    &untouched,
-                    &self.recorder,
-                    FINAL_READS_LIMIT,
-                    self.knows_timeouts,
-                )
-                .await;
-                self.injector.note_reads().await;
-            }
+        self.record_agreement(workload, first_digest, stop).await;
+        if workload.system.is_reference() {
+            let mut members = self.injector.connected_majority();
+            // A permanent cut of one link leaves two majorities, and the leader may be in the other.
+            let leader = self.observer.leader().map(|leader| leader.node);
+            members
+                .extend(leader.filter(|leader| !members.is_empty() && !members.contains(leader)));
+            let untouched = self.injector.untouched_majority();
+            record_log_positions(
+                &*self.system,
+                &members,
+                &untouched,
+                &self.recorder,
+                FINAL_READS_LIMIT,
+                self.knows_timeouts,
+            )
+            .await;
+            self.injector.note_reads().await;
         }
     }
 

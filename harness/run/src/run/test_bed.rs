@@ -31,6 +31,7 @@ use faultline_systems::system_file::file::SystemFile;
 use faultline_systems::{Membership, Setup, System};
 use serde_json::json;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -77,6 +78,8 @@ pub(super) struct TestBed {
     pub(super) violation_watch: Option<AbortOnDropHandle<()>>,
     /// Since when a node has lacked an update after the heal, if it has never caught up.
     pub(super) behind_since: Option<Duration>,
+    /// When the cluster had recovered from the last rule of a guarantee.
+    pub(super) recovered_at: Option<Instant>,
     /// Takes requests, if the run has commands or may be held.
     pub(super) server: Option<Server>,
 }
@@ -184,6 +187,7 @@ impl TestBed {
             has_violation: CancellationToken::new(),
             violation_watch: None,
             behind_since: None,
+            recovered_at: None,
             server: None,
         };
 

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 pub(super) use self::by_system_file::FileOperator;
 pub(crate) use self::joining::Joins;
 pub(super) use self::joining::{JoinRequest, JoinResult, JoinStep};
-pub(crate) use self::lists::lists_of;
+pub(super) use self::lists::lists_of;
 pub(super) use self::lists::{follow_list, look_at_list};
 use super::effect::Effect;
 use super::injection::{Injected, Injection, Request};

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/guarantee.json
 promise: Replicas that were cut off or down catch up, and can then take over.
 min_nodes: 3
+failover: 1500ms
 faults:
   # Replicas that were down must stand in for the leader.
   - after: recovery
@@ -9,8 +10,8 @@ faults:
       - { on: { served: { writes: 20 } } }
       - { heal: all }
       - { on: { ready: all } }
-      - { inject: [kill: leader] }
-      - { on: { served: { writes: 20 } } }
+      - { name: { old: leader }, inject: [kill: $old] }
+      - { on: { served: { writes: 20, without: $old } } }
   # Replicas that have fallen behind are needed at once.
   - after: recovery
     sequence:
@@ -18,8 +19,8 @@ faults:
       - { wait: 1s }
       - { on: { served: { writes: 20 } } }
       - { heal: all }
-      - { inject: [kill: leader] }
-      - { on: { served: { writes: 20 } } }
+      - { name: { old: leader }, inject: [kill: $old] }
+      - { on: { served: { writes: 20, without: $old } } }
   # The isolated replica must serve no stale reads. No election follows, which could repair it
   # before the end of the guarantee needs it.
   - after: recovery

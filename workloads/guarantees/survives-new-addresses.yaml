@@ -15,3 +15,6 @@ faults:
       - { on: { served: { writes: 20 } } }
   # No node then has an address that another one knows.
   - { after: recovery, for: 1s, kill: { node: all, address: new } }
+  # The leader must find a follower whose old address it has used. No election follows, which could
+  # repair that before the end of the guarantee needs the follower.
+  - { after: recovery, needs: [fails-over], for: 2s, kill: { node: follower, address: new } }

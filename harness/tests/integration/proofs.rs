@@ -40,16 +40,87 @@ fn play(system: System, traits: &str, guarantee: &str, code: i32, phrase: &str) 
     check(&place, &["run", "gate.yaml", "--seed=1"], code, &[phrase]);
 }
 
+/// Each guarantee, with a single server that breaks its sentence and a phrase of the report.
+const BROKEN_STORES: [(&str, &str, &str); 16] = [
+    ("survives-crash", "skips-first-segment", LOST),
+    ("survives-crash", "shutdown-loses", LOST),
+    ("survives-crash-loop", "truncates-before-snapshot", LOST),
+    ("survives-crash-loop", "moves-snapshot-away", LOST),
+    ("survives-disk-errors", "ignores-disk-errors", "FAIL"),
+    ("survives-lost-connections", "undoes-last-write", "FAIL"),
+    ("survives-lost-connections", "drops-session-keys", LOST),
+    ("survives-pause", "expires-in-pause", LOST),
+    ("survives-pause", "reloads-after-pause", "FAIL"),
+    ("survives-power-loss", "never-syncs", LOST),
+    ("survives-power-loss", "snapshot-not-synced", "FAIL"),
+    ("survives-rollback", "new-format", LOST),
+    ("survives-rollback", "new-log", LOST),
+    ("survives-slow-disk", "refuses-slow-write", "FAIL"),
+    ("survives-slow-disk", "undoes-slow-write", "FAIL"),
+    ("survives-upgrade", "new-format,forgets-old-format", LOST),
+];
+
+const BROKEN_CLUSTERS: [(&str, System, &str); 9] = [
+    ("survives-disk-errors", CLUSTER, "ignores-disk-errors"),
+    ("survives-hung-disk", HEARTBEATS, "term"),
+    ("survives-member-changes", WITH_SPARES, "quorum-fixed"),
+    ("survives-member-changes", WITH_SPARES, "joiner-skips-history"),
+    ("survives-member-changes", WITH_SPARES, "removed-serves"),
+    ("survives-new-addresses", CLUSTER, "resolves-once"),
+    ("survives-new-addresses", CLUSTER, "stores-addresses"),
+    ("survives-power-loss", CLUSTER, "follower-no-fsync"),
+    ("survives-upgrade", CLUSTER, "new-command"),
+];
+
+/// The guarantees about leaders, with bugs of the reference node.
+const PLANTED: [(&str, &[&str]); 5] = [
+    ("fails-over", &["local-leader-read", "endless-stickiness"]),
+    ("replicas-catch-up", &["old-snapshot-installed", "minority-quorum"]),
+    ("survives-elections", &["fixed-election-timeout", "ack-before-commit"]),
+    ("survives-hung-disk", &["endless-stickiness"]),
+    ("survives-storm", &["stale-log-wins", "ack-before-commit"]),
+];
+
+#[test]
+fn each_guarantee_has_two_servers_that_break_it() {
+    for file in std::fs::read_dir(repository("workloads/guarantees")).unwrap() {
+        let name = file.unwrap().path().file_stem().unwrap().to_owned();
+        let stores = BROKEN_STORES.iter().filter(|it| it.0 == name).count();
+        let clusters = BROKEN_CLUSTERS.iter().filter(|it| it.0 == name).count();
+        let planted = PLANTED.iter().filter(|it| it.0 == name).flat_map(|it| it.1).count();
+        assert!(stores + clusters + planted >= 2, "{name:?}");
+    }
+}
+
 #[test]
 fn single_server_that_loses_data_fails_the_guarantee_that_names_its_bug() {
-    let cases = [
-        ("skips-first-segment", "survives-crash", LOST),
-        ("shutdown-loses", "survives-crash", LOST),
-        ("ignores-disk-errors", "survives-disk-errors", "FAIL"),
-        ("new-format,forgets-old-format", "survives-upgrade", LOST),
-        ("new-format", "survives-rollback", LOST),
-    ];
-    concurrently(cases, |(traits, guarantee, phrase)| play(STORE, traits, guarantee, 1, phrase));
+    concurrently(BROKEN_STORES, |(guarantee, traits, phrase)| {
+        play(STORE, traits, guarantee, 1, phrase);
+    });
+}
+
+#[test]
+fn guarantees_about_leaders_find_their_bugs_with_failovers_of_one_and_six_seconds() {
+    // An election begins after one to two timeouts.
+    concurrently(["700ms", "4s"], |timeout| {
+        for (guarantee, bugs) in PLANTED {
+            let place = Place::new();
+            let text = format!(
+                "system: {{ kind: raft, nodes: 3, snapshot_entries: 20, election_timeout: {timeout} }}
+clients: {{ count: 12, rate: 200/s, routing: near, follower_reads: true, read_after_write: 90% }}
+workload: {{ kind: register, keys: 50 }}
+guarantees: [{guarantee}]
+checks: [linearizable]
+expect: {{ progress: 40s, recovers_within: 60s }}
+"
+            );
+            place.file("gate.yaml", &text);
+            check(&place, &["simulate", "gate.yaml", "--seed=1"], 0, &[]);
+            for bug in bugs {
+                check(&place, &["simulate", "gate.yaml", "--seed=1", "--plant", bug], 1, &[]);
+            }
+        }
+    });
 }
 
 #[test]
@@ -76,25 +147,40 @@ fn correct_single_server_passes() {
 }
 
 #[test]
+fn correct_single_server_passes_the_guarantees_that_a_gate_does_not_have_by_default() {
+    let guarantees = "survives-crash-loop, survives-lost-connections, survives-pause, \
+                      survives-rollback, survives-slow-disk";
+    play(STORE, "none", guarantees, 0, "every guarantee holds");
+}
+
+#[test]
+fn members_that_disagree_fail_although_the_next_rule_would_repair_them() {
+    let Some(place) = gate(WITH_SPARES, "traits: lists-stale-members", "own.yaml") else { return };
+    let rules = "[{ after: recovery, for: 1s, members: { add: any spare } }, \
+                 { after: recovery, for: 1s, kill: all }]";
+    place.file("own.yaml", &format!("promise: Members can join.\nfaults: {rules}\n"));
+    check(&place, &["run", "gate.yaml", "--seed=1", "--set", SHORT_LIMITS], 1, &["members-agree"]);
+}
+
+#[test]
 fn shutdown_that_outlasts_its_time_names_the_key_that_helps() {
     play(STORE, "drains", "survives-upgrade", 3, "stop.grace");
 }
 
 #[test]
 fn cluster_fails_the_guarantee_that_names_its_bug() {
-    let cases = [
-        (CLUSTER, "ignores-disk-errors", "survives-disk-errors"),
-        (CLUSTER, "new-command", "survives-upgrade"),
-        (WITH_SPARES, "quorum-fixed", "survives-member-changes"),
-        (WITH_SPARES, "joiner-skips-history", "survives-member-changes"),
-        (WITH_SPARES, "removed-serves", "survives-member-changes"),
-    ];
-    concurrently(cases, |(system, traits, guarantee)| play(system, traits, guarantee, 1, "FAIL"));
+    concurrently(BROKEN_CLUSTERS, |(guarantee, system, traits)| {
+        // Some rules are played only in a gate that promises a failover.
+        let guarantees = format!("fails-over, replicas-catch-up, {guarantee}");
+        let Some(place) = gate(system, &format!("traits: {traits}"), &guarantees) else { return };
+        check(&place, &["run", "gate.yaml", "--seed=1", "--only", guarantee], 1, &[]);
+    });
 }
 
 #[test]
 fn correct_cluster_passes() {
-    let guarantees = "replicas-catch-up, survives-disk-errors, survives-upgrade";
+    let guarantees = "replicas-catch-up, survives-disk-errors, survives-upgrade, \
+                      survives-hung-disk, survives-new-addresses, survives-power-loss";
     play(CLUSTER, "none", guarantees, 0, "every guarantee holds");
     play(WITH_SPARES, "none", "survives-member-changes", 0, "every guarantee holds");
 }

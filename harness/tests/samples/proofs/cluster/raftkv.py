@@ -212,6 +212,9 @@ def advance():
 
 
 async def resolve(peer):
+    stored = Path(DATA, "address-" + peer)
+    if has("stores-addresses") and stored.exists():  # BUG
+        return stored.read_text()
     address, at = S.addresses.get(peer, (None, 0))
     if address and (
         has("resolves-once")  # BUG
@@ -223,6 +226,8 @@ async def resolve(peer):
         peer, 9000, family=socket.AF_INET, type=socket.SOCK_STREAM
     )
     S.addresses[peer] = (found[0][4][0], now())
+    if has("stores-addresses"):
+        stored.write_text(found[0][4][0])
     return found[0][4][0]
 
 
@@ -413,6 +418,8 @@ async def handle(method, path, body):
         flush(), compact()
         return 200, {}
     if (method, path) == ("GET", "/members"):
+        if has("lists-stale-members") and S.role != "leader" and S.at_start:  # BUG
+            return 200, {"voters": S.at_start}
         return 200, {"voters": members_at(S.commit)}
     if (
         has("removed-serves") and method == "GET" and S.members and ME not in S.members
@@ -486,6 +493,7 @@ async def main():
         recover()
     except OSError as error:
         say(f"ERROR cannot start: {error}"), os._exit(1)
+    S.at_start = S.members
     await asyncio.start_server(serve_peer, "0.0.0.0", 9000, limit=1 << 24)
     await asyncio.start_server(serve_client, "0.0.0.0", 8000)
     say(f"version {VERSION} is listening")

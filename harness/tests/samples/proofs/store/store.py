@@ -25,7 +25,9 @@ def compact():
             {"format": 2, "keys": kv} if VERSION == "2" and has("new-format") else {"data": kv},
             file,
         )
-        file.flush(), os.fsync(file.fileno())
+        file.flush()
+        if not has("snapshot-not-synced"):  # BUG
+            os.fsync(file.fileno())
     os.rename(SNAPSHOT + ".new", SNAPSHOT)
     directory = os.open(DATA, os.O_RDONLY)
     os.fsync(directory), os.close(directory)
@@ -38,7 +40,7 @@ def write(key, value):
         if has("buffers-one"):  # BUG: the last write waits in memory for the next one
             line, state["held"] = state.get("held", b""), line
         os.write(log, line)
-        if not has("timed-fsync"):  # BUG: a timer syncs the log, every 50 ms
+        if not has("timed-fsync") and not has("never-syncs"):  # BUG
             os.fsync(log)
     except OSError as error:
         say(f"ERROR cannot write the log: {error}")
@@ -70,11 +72,27 @@ def handle(method, path, body):
         return (200, {"value": kv[path]}) if path in kv else (404, {})
     if method != "PUT":
         return 405, {}
+    began, old = now(), kv.get(path)
     write(path, json.loads(body)["value"])
+    if now() > began + 0.08 and has("refuses-slow-write"):  # BUG: the write has taken effect
+        return 429, {"error": "timeout"}
+    if now() > began + 0.08 and has("undoes-slow-write"):  # BUG: the client is told otherwise
+        kv[path] = old
+    state["undo"] = (path, old)
     return 200, {}
 
 
+def abandon(undo):
+    """Ends the session of a client that has been silent."""
+    if has("undoes-last-write") and undo:  # BUG: it was acknowledged
+        kv[undo[0]] = undo[1]
+    if has("drops-session-keys"):  # BUG: they were not ephemeral
+        kv.clear()
+
+
 async def serve(reader, writer):
+    undo, loop = None, asyncio.get_running_loop()
+    timer = loop.call_soon(lambda: None)
     try:
         while True:
             head = (await reader.readuntil(b"\r\n\r\n")).decode().lower()
@@ -85,11 +103,15 @@ async def serve(reader, writer):
                 else 0
             )
             status, answer = handle(method.upper(), path, await reader.readexactly(size))
+            undo = state.pop("undo", undo)
+            timer.cancel()
+            timer = loop.call_later(1.5, abandon, undo)
             text = json.dumps(answer)
             writer.write(
                 f"HTTP/1.1 {status} -\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
             )
     except (OSError, EOFError, ValueError):
+        timer.cancel()
         writer.close()
 
 
@@ -110,9 +132,21 @@ async def main():
         signal.SIGTERM, lambda: state.update(end=asyncio.create_task(shut_down()))
     )
     await asyncio.start_server(serve, ADDRESS, 8000, backlog=4096)
+    if was_restarted and has("truncates-before-snapshot"):  # BUG: the order is wrong
+        os.ftruncate(log, 0)
+        asyncio.get_running_loop().call_later(2, compact)
+    if was_restarted and has("moves-snapshot-away") and os.path.exists(SNAPSHOT):  # BUG
+        os.rename(SNAPSHOT, SNAPSHOT + ".loading")
+        asyncio.get_running_loop().call_later(2, compact)
     next_pause, next_line = now() + 5, 0
     while True:
+        before = now()
         await asyncio.sleep(0.05)
+        was_paused = now() > before + 1.5
+        if was_paused and has("expires-in-pause"):  # BUG: no client has renewed its keys
+            kv.clear()
+        if was_paused and has("reloads-after-pause"):  # BUG: the watchdog forgets the log
+            kv.update(json.loads(Path(SNAPSHOT).read_text())["data"])
         if has("timed-fsync"):
             os.fsync(log)
         if has("compaction-pauses") and now() > next_pause:
@@ -154,6 +188,10 @@ if os.path.exists(SNAPSHOT):
         if VERSION == "1"
         else snapshot.get("keys", snapshot.get("data", {}))
     )
+if has("new-log") and VERSION == "2":  # BUG: version 1 does not know this file
+    if os.path.exists(LOG):
+        os.rename(LOG, LOG + "-2")
+    LOG += "-2"
 log = os.open(LOG, os.O_RDWR | os.O_APPEND | os.O_CREAT)
 lines = [line for line in Path(LOG).read_bytes().splitlines(keepends=True) if line.endswith(b"\n")]
 good = sum(map(len, lines))

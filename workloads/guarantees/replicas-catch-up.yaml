@@ -21,10 +21,12 @@ faults:
       - { heal: all }
       - { name: { old: leader }, inject: [kill: $old] }
       - { on: { served: { writes: 20, without: $old } } }
-  # The isolated replica must serve no stale reads. No election follows, which could repair it
-  # before the end of the guarantee needs it.
+  # The isolated replica must serve no stale reads. No election or restart follows, which could
+  # repair it before the end of the guarantee needs it.
   - after: recovery
     sequence:
-      - { name: { replica: follower }, for: 3s, partition: { isolate: $replica } }
-      - { wait: 10s, until: { served: { writes: 20 } } }
-      - { for: 1s, kill: $replica }
+      - { name: { replica: follower }, for: 1s, kill: $replica }
+      - { on: { ready: $replica } }
+      - { for: 3s, partition: { isolate: $replica } }
+      # A backoff that doubles, such as TCP's, may last as long again.
+      - { wait: 4s }

@@ -17,4 +17,9 @@ faults:
   - { after: recovery, for: 1s, kill: { node: all, address: new } }
   # The leader must find a follower whose old address it has used. No election follows, which could
   # repair that before the end of the guarantee needs the follower.
-  - { after: recovery, needs: [fails-over], for: 2s, kill: { node: follower, address: new } }
+  - after: recovery
+    needs: [fails-over]
+    sequence:
+      - { for: 2s, kill: { node: follower, address: new } }
+      # Java keeps an address for 30 s by default.
+      - { wait: 35s }

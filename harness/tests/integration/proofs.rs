@@ -179,21 +179,23 @@ fn cluster_fails_the_guarantee_that_names_its_bug() {
 
 #[test]
 fn correct_cluster_passes() {
-    let guarantees = "replicas-catch-up, survives-disk-errors, survives-upgrade, \
+    let guarantees = "fails-over, replicas-catch-up, survives-disk-errors, survives-upgrade, \
                       survives-hung-disk, survives-new-addresses, survives-power-loss";
-    play(CLUSTER, "none", guarantees, 0, "every guarantee holds");
+    play(CLUSTER, "dns-cache", guarantees, 0, "every guarantee holds");
     play(WITH_SPARES, "none", "survives-member-changes", 0, "every guarantee holds");
 }
 
 #[test]
 fn follower_that_gets_no_entries_until_an_election_does_not_pass() {
-    let Some(place) = gate(CLUSTER, "traits: sender-dies", "replicas-catch-up") else { return };
-    let arguments = ["run", "gate.yaml", "--seed=1", "--set", SHORT_LIMITS];
-    // It fails if writes stop, and is unknown if an election repairs the follower first.
-    let output = place.output_or_unknown(&arguments);
-    let text = test_support::text(&output);
-    assert!(matches!(output.status.code(), Some(1 | 3)), "{text}");
-    assert!(text.contains("made the cluster depend on"), "{text}");
+    concurrently(["traits: sender-dies", "traits: stays-pre-candidate"], |with| {
+        let Some(place) = gate(CLUSTER, with, "replicas-catch-up") else { return };
+        let arguments = ["run", "gate.yaml", "--seed=1", "--set", SHORT_LIMITS];
+        // It fails if writes stop, and is unknown if an election repairs the follower first.
+        let output = place.output_or_unknown(&arguments);
+        let text = test_support::text(&output);
+        assert!(matches!(output.status.code(), Some(1 | 3)), "{text}");
+        assert!(text.contains("made the cluster depend on"), "{text}");
+    });
 }
 
 #[test]

@@ -71,7 +71,8 @@ const WARNINGS: &[Row] = &[
     Row {
         kind: Kind::StuckReplica,
         find: Find::Outage(replicas::needed_in_vain),
-        advice: "look for the cause with `faultline logs`; if the system needs all of its nodes, \
+        advice: "look for the cause with `faultline logs`; if the node was only slow to return, give \
+                 the system file a probe `rejoined`; if the system needs all of its nodes, \
                  set `expect.progress` to `off`",
     },
     Row {

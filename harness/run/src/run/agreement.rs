@@ -74,7 +74,8 @@ impl TestBed {
             if has_stalled && have_one_index(&digests) && are_as_expected(&lists) {
                 break; // No node has anything left to catch up with.
             }
-            let gives_up = has_short_stall_limit && self.has_stalled_node(workload);
+            let gives_up =
+                has_short_stall_limit && self.has_stalled_node(workload) && are_as_expected(&lists);
             if stop.is_cancelled() || gives_up {
                 return; // Nodes have not had their time, so a difference proves nothing.
             }

@@ -24,6 +24,7 @@ WAL, SNAPSHOT = DATA + "/wal", DATA + "/snapshot"
 
 
 class S:
+    trial_term = None
     term, vote, log, role, leader = 0, None, [], "follower", None
     first = [] if JOINS.lower() == "true" else sorted([ME, *PEERS.split(",")])
     snap: ClassVar = {"index": 0, "term": 0, "kv": {}, "members": first}
@@ -326,6 +327,7 @@ async def poll(term, is_trial):
 
 
 async def campaign():
+    S.trial_term = S.term
     term = S.term + 1
     if not await poll(term, True) or S.term != term - 1 or now() < S.heard + TIMEOUT:
         return
@@ -362,6 +364,8 @@ def on_peer(m):
         return {"term": S.term, "ok": True}
     if m["term"] < S.term:
         return no()
+    if has("stays-pre-candidate") and S.trial_term == m["term"]:  # BUG
+        raise ConnectionError("a pre-candidate takes no entries")
     flush(), follow(m["term"], m["from"])
     if "snapshot" in m:
         snap = m["snapshot"]

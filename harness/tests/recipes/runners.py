@@ -77,12 +77,16 @@ class Job:
         if self.code and self.status == "success":
             self.status = "failure"
 
+    def is_serving(self) -> bool:
+        """Looks for the file that the server writes. Unlike `glob`, `walk` skips what vanishes."""
+        return any("serving" in files for _, _, files in os.walk(self.work))
+
     def wait(self, process: subprocess.Popen[str]) -> str:
         deadline = time.monotonic() + HANG_SECONDS
         while time.monotonic() < deadline:
             with suppress(subprocess.TimeoutExpired):
                 return process.communicate(timeout=0.1)[0]
-            if self.cancel and any(self.work.glob("**/changes/**/serving")):
+            if self.cancel and self.is_serving():
                 self.cancel, self.status = False, "cancelled"
                 self.interrupt(process.pid)
         raise TimeoutError(f"this script hangs:\n{(self.home / 'script').read_text()}")

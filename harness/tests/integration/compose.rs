@@ -71,7 +71,7 @@ fn printed_steps_lead_from_a_compose_file_to_a_valid_workload() {
     for step in &steps[..steps.len() - 1] {
         check(&place, &Vec::from_iter(step.split(' ')), 0, &[]);
     }
-    let faults = ["isolate: $old } }], name: { old: any }", "kill: any"];
+    let faults = ["isolate: $old } }], name: { old: any }", "kill: all"];
     assert_eq!(place.read("faults.yaml").contains("clock: {"), cfg!(target_arch = "x86_64"));
     assert!(faults.iter().all(|fault| place.read("faults.yaml").contains(fault)));
     check(&place, &["plan", "faults.yaml"], 0, &["3 nodes"]);

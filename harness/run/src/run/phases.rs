@@ -359,7 +359,7 @@ impl TestBed {
         self.record_agreement(workload, first_digest, stop).await;
         if workload.system.is_reference() {
             let mut members = self.injector.connected_majority();
-            // A permanent cut of one link leaves two majorities, and the leader may be in the other.
+            // A permanent cut of one link leaves two majorities, and the leader may be in either.
             let leader = self.observer.leader().map(|leader| leader.node);
             members
                 .extend(leader.filter(|leader| !members.is_empty() && !members.contains(leader)));

@@ -100,7 +100,11 @@ impl Estimate {
     fn by_cpu(&self) -> usize {
         let Self { runs, busy, idle, waiting, .. } = *self;
         let cpus = self.cpus as f64;
-        let in_free_time = scaled(runs, busy + idle - SPARE * cpus, busy);
+        let mut in_free_time = scaled(runs, busy + idle - SPARE * cpus, busy);
+        // Runs that fill the CPUs want more than they get, so rounding must not keep them all.
+        if idle < SPARE * cpus {
+            in_free_time = in_free_time.min((runs.round() as usize).saturating_sub(1));
+        }
         let in_own_share = scaled(runs, OWN_MIN * cpus, busy);
         in_free_time.max(in_own_share.min(scaled(runs, WAITING_MAX * runs, waiting)))
     }
@@ -157,6 +161,13 @@ mod tests {
     fn threads_that_wait_in_bursts_leave_no_cpu_idle() {
         let mut estimate = Estimate::new(2, [100; 2]);
         estimate.add(Usage { cpu: 1.1, waited: 6.0, idle: 0.9, free: [100; 2] }, 1.0, 2);
+        assert_eq!(estimate.fitting, 3);
+    }
+
+    #[test]
+    fn run_that_ends_on_a_full_host_is_not_replaced() {
+        let mut estimate = Estimate::new(2, [100; 2]);
+        estimate.add(Usage { cpu: 1.9, waited: 20.0, idle: 0.1, free: [100; 2] }, 1.0, 4);
         assert_eq!(estimate.fitting, 3);
     }
 

@@ -2,9 +2,10 @@
 
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use checker::nemesis::{NodeLine, Note, ProcessEnd};
@@ -28,6 +29,9 @@ const LAST_LINES: usize = 10;
 /// How much of the log is read for these lines, and shown of each.
 const LAST_LINES_BYTES_MAX: u64 = 64 * 1024;
 const LAST_LINE_CHARS_MAX: usize = 400;
+/// How long the output of a process that has ended may stay open without a line.
+const SILENCE_MAX: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The last output of a node.
 #[derive(Clone, Debug, Default)]
@@ -102,6 +106,25 @@ pub(super) struct Listeners<'a> {
     pub(super) incarnation: u64,
 }
 
+/// The thread that copies one output of a program.
+pub(super) struct Copier {
+    thread: JoinHandle<()>,
+    /// Whether it has read lines that it has not yet copied.
+    is_busy: Arc<AtomicBool>,
+}
+
+/// Waits for the last lines of a program that has ended, because they may show a crash. A process
+/// outside the node may have got hold of the pipes, so a thread that only waits is given up.
+pub(super) fn await_last_lines(copiers: &[Copier]) {
+    let patience = Instant::now() + SILENCE_MAX;
+    for Copier { thread, is_busy } in copiers {
+        while !thread.is_finished() && (Instant::now() < patience || is_busy.load(Ordering::SeqCst))
+        {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+}
+
 /// Copies both outputs of a program into its log, and shows the system every line.
 pub(super) fn follow_output(
     stdout: impl Read + Send + 'static,
@@ -110,7 +133,7 @@ pub(super) fn follow_output(
     epoch: u64,
     listeners: Listeners<'_>,
     outputs: RecentOutputs,
-) -> anyhow::Result<Vec<JoinHandle<()>>> {
+) -> anyhow::Result<Vec<Copier>> {
     let Listeners { system, watches, recorder, node, incarnation } = listeners;
     outputs.system.get_or_init(|| system.clone());
     // A sidecar that is restarted alone continues its log.
@@ -127,7 +150,9 @@ pub(super) fn follow_output(
         let node = node.to_string();
         let watches = watches.clone();
         let recorder = recorder.cloned();
-        std::thread::Builder::new().name("log".into()).spawn(move || {
+        let is_busy = Arc::new(AtomicBool::new(false));
+        let own_state = is_busy.clone();
+        let thread = std::thread::Builder::new().name("log".into()).spawn(move || {
             // A line that nobody reads may be the violation, so such a run must not pass.
             let _unread = scopeguard::guard_on_unwind((), |()| {
                 if let Some(recorder) = &recorder {
@@ -151,8 +176,9 @@ pub(super) fn follow_output(
                 }
                 is_taken
             };
-            copy_lines(source, line_bytes_max, &log, take);
-        })
+            copy_lines(source, line_bytes_max, &log, &own_state, take);
+        });
+        thread.map(|thread| Copier { thread, is_busy })
     };
 
     let errors = copy(
@@ -175,16 +201,19 @@ fn copy_lines(
     source: impl Read,
     line_bytes_max: u64,
     log: &Mutex<LogWriter>,
+    is_busy: &AtomicBool,
     mut take: impl FnMut(&[u8]) -> bool,
 ) {
     let mut reader = BufReader::new(source);
     let mut line = Vec::new();
     // A long line is read in pieces, so that a node without line ends does not fill our memory.
     while let Ok(1..) = (&mut reader).take(line_bytes_max).read_until(b'\n', &mut line) {
+        is_busy.store(true, Ordering::SeqCst);
         if !take(&line) {
             log.lock().expect("no thread panics while it logs").write(&line);
         }
         line.clear();
+        is_busy.store(reader.buffer().contains(&b'\n'), Ordering::SeqCst);
     }
 }
 
@@ -203,4 +232,33 @@ pub(super) fn tail(log: &Path, count: usize) -> Vec<String> {
     let lines: Vec<_> = text.lines().collect();
     let last = &lines[lines.len().saturating_sub(count)..];
     last.iter().map(|line| sanitize::shortened(line, LAST_LINE_CHARS_MAX)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    #[test]
+    fn slow_thread_copies_the_last_lines_although_the_pipe_stays_open() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("n1.log");
+        let log = Mutex::new(LogWriter::append(&path, 0, LOG_BYTES_MAX).unwrap());
+        let (source, mut pipe) = std::io::pipe().unwrap();
+        pipe.write_all(b"Traceback\nAssertionError\n").unwrap();
+
+        let (taken, lines) = std::sync::mpsc::channel();
+        let is_busy = Arc::new(AtomicBool::new(false));
+        let own_state = is_busy.clone();
+        let thread = std::thread::spawn(move || {
+            copy_lines(source, LINE_BYTES_MAX, &log, &own_state, |line| {
+                std::thread::sleep(2 * SILENCE_MAX);
+                taken.send(line.to_vec()).is_ok()
+            });
+        });
+        assert_eq!(lines.recv().unwrap(), b"Traceback\n");
+        await_last_lines(&[Copier { thread, is_busy }]);
+        assert_eq!(lines.try_recv().unwrap(), b"AssertionError\n");
+    }
 }

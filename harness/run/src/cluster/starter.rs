@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context;
 use checker::nemesis::{EndCause, NodeLine, ProcessEnd};
@@ -18,12 +17,9 @@ use rustix::process::Signal;
 use tokio::sync::{mpsc, watch};
 
 use super::log_watch::LogWatches;
-use super::node_log::{LastOutput, Listeners, follow_output};
+use super::node_log::{Copier, LastOutput, Listeners, await_last_lines, follow_output};
 use super::recent_output::RecentOutputs;
 
-/// How long to wait for the rest of the output after a node ended.
-const LOG_GRACE: Duration = Duration::from_millis(200);
-const LOG_POLL: Duration = Duration::from_millis(2);
 /// How often to look for processes that have not got the signal that ends their node.
 const END_POLL: Duration = Duration::from_millis(10);
 
@@ -131,7 +127,7 @@ impl Starter<'_> {
 /// Waits for the end of a program in a thread of its own.
 struct Waiter {
     outputs: RecentOutputs,
-    logging: Vec<JoinHandle<()>>,
+    logging: Vec<Copier>,
     node: String,
     /// The name of the program, unless it is the main one.
     sidecar: Option<String>,
@@ -157,12 +153,7 @@ impl Waiter {
         // Read now: if the harness ends the node a moment later, this end was still unexpected.
         let was_unexpected = !self.is_expected();
         self.end_the_rest(kept);
-
-        // A process outside the node may have got hold of the pipes.
-        let patience = Instant::now() + LOG_GRACE;
-        while !self.logging.iter().all(JoinHandle::is_finished) && Instant::now() < patience {
-            std::thread::sleep(LOG_POLL);
-        }
+        await_last_lines(&self.logging);
 
         // The kernel kills a program whose keeper was killed.
         let status = self.status.clone().unwrap_or(ProcessEnd::KILLED);

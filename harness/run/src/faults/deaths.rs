@@ -129,8 +129,11 @@ impl FaultInjector {
         }
 
         let stays_down = was_up && !restarts;
-        if stays_down && self.is_of_earlier_fault(exit) {
-            self.ended_late.push(exit.clone());
+        if self.is_of_earlier_fault(exit) {
+            // If a kill has come in between, its end starts the node.
+            if stays_down {
+                self.ended_late.push(exit.clone());
+            }
         } else if !exit.is_supervised && !self.has_operator() {
             self.has_lost_node.cancel();
             if stays_down {

@@ -1,6 +1,5 @@
 //! Kills or terminates processes, and restarts them when the fault ends.
 
-use std::convert::identity;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -96,11 +95,14 @@ impl Injected for StoppedNodes {
 
         // The exit status is the evidence that the fault ended the process, and nothing else did.
         let mut report = Report::new();
-        let mut are_wanted = nodes.iter().map(|(_, ended)| is_wanted(how, &ended.status));
+        let mut ends = nodes.iter().map(|(_, ended)| ended);
         report.effective = match how {
-            EndedBy::Kill => are_wanted.all(identity),
+            // A node whose disk has failed may be aborting already, which is a crash too.
+            EndedBy::Kill => {
+                ends.all(|it| is_wanted(how, &it.status) || cluster.had_errors(it.pid))
+            }
             // The last nodes to shut down may wait for a majority that is gone.
-            EndedBy::Terminate => are_wanted.any(identity),
+            EndedBy::Terminate => ends.any(|it| is_wanted(how, &it.status)),
         };
         for (name, ended) in &nodes {
             let done = describe_end(how, ended);

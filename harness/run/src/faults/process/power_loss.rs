@@ -82,7 +82,9 @@ impl Injected for PowerlessNodes {
         let note = self.has_missed.then(|| "the power loss found no unsynced write to tear".into());
         for lost in self.nodes {
             let PowerLost { node, ended, loss, .. } = &lost;
-            report.effective &= is_wanted(EndedBy::Kill, &ended.status);
+            // A node whose disk has failed may be aborting already, and still loses its data.
+            report.effective &=
+                is_wanted(EndedBy::Kill, &ended.status) || cluster.had_errors(ended.pid);
             let loss = loss.as_ref().map_or_else(|| "kept its disk".into(), describe_loss);
             let done = format!("pid {} killed ({}), {loss}", ended.pid, ended.status);
             report.bring_back(cluster, node, done, line(&lost)).await;

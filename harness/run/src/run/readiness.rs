@@ -15,7 +15,7 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::limits::{catch_up_limit, recovery_limit, recovery_wait};
+use super::limits::{catch_up_limit, recovery_wait};
 use super::test_bed::TestBed;
 use crate::clients::ServingNode;
 
@@ -228,7 +228,8 @@ impl TestBed {
     }
 
     pub(super) fn readiness_limit(&self, workload: &Workload) -> Duration {
-        let limit = self.system.ready_limit().max(recovery_limit(workload));
+        let limit =
+            self.system.ready_limit().max(workload.expect.recovers_within.unwrap_or_default());
         limit.min(workload.expect.stall_limit.unwrap_or(limit))
     }
 
